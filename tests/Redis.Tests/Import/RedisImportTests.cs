@@ -152,7 +152,10 @@ public sealed partial class RedisImportTests(ImportTarget target) : IClassFixtur
         source.Run("SET a 1; BGREWRITEAOF");
         var file = $"{source.Folder}/appendonlydir/appendonly.aof.1.base.rdb";
         await Eventually.TrueAsync(() => Task.FromResult(File.Exists(file)), "the base is written");
-        Assert.Contains(".incr.aof", await target.ImportEqualAsync(source, file));
+        await target.FlushAsync();
+        Assert.Contains("add --partial", await target.ImportAsync(1, file));
+        Assert.Equal(":0", await target.RunAsync("DBSIZE"));
+        Assert.Contains(".incr.aof", await target.ImportEqualAsync(source, $"{file} --partial"));
         await target.FlushAsync();
         await File.AppendAllTextAsync(file, RespClient.Encode("DEL", "a"));
         Assert.Contains("has commands", await target.ImportAsync(1, file));

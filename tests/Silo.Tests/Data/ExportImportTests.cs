@@ -103,14 +103,15 @@ public sealed class ExportImportTests(ExportImportTests.Clusters clusters) : ICl
     }
 
     [Fact]
-    public async Task One_page_of_a_listing_is_imported_with_a_warning()
+    public async Task One_page_of_a_listing_is_imported_only_on_request()
     {
         await RunAsync(clusters.From, "id\n1\n2\n3\n"u8.ToArray(), "import", "-", "--bucket", "paged");
         using var http = new HttpClient { BaseAddress = new Uri(clusters.From.Url) };
         var page = await http.GetByteArrayAsync("/v1/buckets/paged/keys?values=page&limit=2");
-        var import = await RunAsync(clusters.Into, page, "import", "-", "--bucket", "paged");
+        Assert.Equal(1, (await RunAsync(clusters.Into, page, "import", "-", "--bucket", "paged")).Code);
+        var import = await RunAsync(clusters.Into, page, "import", "-", "--bucket", "paged", "--partial");
         Assert.Equal(0, import.Code);
-        Assert.StartsWith("kv: standard input: warning: The dump is partial: its 'next'", import.Error);
+        Assert.StartsWith("kv: warning: standard input: The dump is partial: its 'next'", import.Error);
         Assert.Contains($"{JsonElement.Parse(page).GetProperty("keys").GetArrayLength()} written", import.Error);
     }
 

@@ -1,5 +1,6 @@
 using System.Text;
 using OrleansKv.Silo.Data.Files;
+using OrleansKv.Silo.Data.Import;
 
 namespace OrleansKv.Silo.Data;
 
@@ -52,10 +53,10 @@ public sealed class ImportDumpTests
     [InlineData("{'_id':'a','id':1}", "1", "warning: The keys come from the field 'id'")]
     [InlineData("{'_id':{'$oid':null}}", "", "line 1: the key in '_id'")]
     [InlineData("{'T':[\n{'DeleteRequest':{'Key':" + Two + "}}," + Put + "]}", "1", "line 2: this is a DeleteRequest")]
-    [InlineData("{'T':[" + Put + ",{'PutRequest':{'Item':{'id':{'N':'1'},'s':{'N':'2'}}}}]}", "1 1", "warning: Several items")]
-    [InlineData("{'UnprocessedItems':{'T':[" + Put + "]}}", "1", "warning: The dump is partial")]
-    [InlineData("{'Items':[" + One + "]}{'Items':[" + Two + "],'NextToken':'t'}\n```", "1 2", "warning: The dump is partial")]
-    [InlineData("{'Responses':{},'UnprocessedKeys':{'T':{}}}{'Responses':{}}", "", "warning: The dump is partial")]
+    [InlineData("{'T':[" + Put + ",{'PutRequest':{'Item':{'id':{'N':'1'},'s':{'N':'2'}}}}]}", "1", "line 1: another item has the key")]
+    [InlineData("{'UnprocessedItems':{'T':[" + Put + "]}}", "1", "lack: The dump is partial")]
+    [InlineData("{'Items':[" + One + "]}{'Items':[" + Two + "],'NextToken':'t'}\n```", "1 2", "lack: The dump is partial")]
+    [InlineData("{'Responses':{},'UnprocessedKeys':{'T':{}}}{'Responses':{}}", "", "lack: The dump is partial")]
     [InlineData("{'keys':['a'],'next':null}", "", "refused: This is a listing of keys without")]
     [InlineData("id,x\n1,a\n```\n2,b", "1", "refused: The Markdown block ends at line 3")]
     [InlineData("```\n[{'id':1}]\n```\nAnd:\n```\n[{'id':2}]\n```", "1", "refused: The Markdown block ends at line 3")]
@@ -81,7 +82,7 @@ public sealed class ImportDumpTests
         Assert.Equal(("T/1 U/1", ""), await ReadAsync(file, ImportFormatTests.How with { Bucket = null }));
         Assert.Equal(("U/1", ""), await ReadAsync(file, ImportFormatTests.How with { Bucket = null, Table = "U" }));
         Assert.Equal(("1", ""), await ReadAsync(file, ImportFormatTests.How with { Table = "U" }));
-        Assert.Contains("no table 'V'", (await ReadAsync(file, ImportFormatTests.How with { Table = "V" })).Said);
+        Assert.StartsWith("refused: There is no table 'V'", (await ReadAsync(file, ImportFormatTests.How with { Table = "V" })).Said);
         await What_is_left_out_or_in_doubt_is_told(file, "", "refused: The file has several tables: 'T', 'U'.");
     }
 
@@ -108,7 +109,7 @@ public sealed class ImportDumpTests
         var gap = new string(' ', 200_000);
         foreach (var file in new[] { $"{{{rows},{gap}'{marker}':?}}", $"{{'{marker}':?,{gap}{rows}}}" })
         {
-            await What_is_left_out_or_in_doubt_is_told(file.Replace("?", value), "1", $"warning: The dump is partial: its '{marker}'");
+            await What_is_left_out_or_in_doubt_is_told(file.Replace("?", value), "1", $"lack: The dump is partial: its '{marker}'");
             foreach (var unset in new[] { "null", "false", "''", $"{{{gap}}}" })
                 Assert.Equal(("1", ""), await ReadAsync(file.Replace("?", unset)));
         }
@@ -157,7 +158,10 @@ public sealed class ImportDumpTests
         using var stream = new MemoryStream((encoding ?? Encoding.UTF8).GetBytes(file.Replace('\'', '"')));
         try
         {
-            await foreach (var row in await how.ReadAsync(await TextInput.OpenAsync(stream, how.Encoding, default), default))
+            using var files = new ImportFiles(["-"], stream);
+            said.AddRange((await files.FindLacksAsync(how, default)).Select(static lack => lack.Replace("standard input", "lack")));
+            await using var again = files.Open(0);
+            await foreach (var row in await how.ReadAsync(await TextInput.OpenAsync(again, how.Encoding, default), default))
             {
                 if (row.Entry is { } entry) keys.Add(how.Bucket is null ? $"{entry.Bucket}/{entry.Key}" : entry.Key);
                 else said.Add($"line {row.Line}: {row.Problem}");

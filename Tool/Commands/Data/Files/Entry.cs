@@ -111,6 +111,12 @@ internal sealed partial record EntryFile(string? Bucket, FileFormat? Format, Enc
     /// <summary>Hears what the user should know of a file, though its rows can be imported.</summary>
     public Action<string>? Warn { get; init; }
 
+    /// <summary>Whether the user has asked for a part of the data: a page of a dump, a shard, or one of the items with a key.</summary>
+    public bool AllowsPart { get; init; }
+
+    /// <summary>Hears that the file is a dump, before its first row.</summary>
+    public Action<JsonEnvelope>? FoundDump { get; init; }
+
     /// <summary>Reads a file of text.</summary>
     /// <exception cref="CommandException">The file as a whole cannot be understood.</exception>
     /// <exception cref="InvalidDataException">Its gzip data is damaged.</exception>
@@ -125,6 +131,7 @@ internal sealed partial record EntryFile(string? Bucket, FileFormat? Format, Enc
             var (bytes, records, line) = (new InputBuffer(input.ToUtf8()), new JsonRecords(this), block.LinesAbove + 1);
             var envelope = await JsonEnvelope.FindAsync(bytes, this, cancellationToken);
             if (Table is not null && envelope is null) throw NoTables();
+            if (envelope is not null) FoundDump?.Invoke(envelope);
             return envelope is not null || JsonArrayReader.Suits(sample)
                 ? new JsonArrayReader(envelope, line).ReadAsync(bytes, records, cancellationToken)
                 : JsonLinesReader.ReadAsync(bytes, line, records, cancellationToken);

@@ -16,6 +16,12 @@ internal sealed class JsonEnvelope(EntryFile how)
     /// <summary>The field by which any batch says that it was not finished. The next batch need not be its retry.</summary>
     private string? _unprocessed;
 
+    /// <summary>What wrote the latest page. etcd's last one may have only a header.</summary>
+    private JsonSource? _origin;
+
+    /// <summary>Whether a table that is to be imported has had a record.</summary>
+    public bool HasTable => _firstTable is not null;
+
     /// <summary>1 if the envelopes are in an array, or else 0.</summary>
     public int Depth { get; private set; }
 
@@ -56,6 +62,7 @@ internal sealed class JsonEnvelope(EntryFile how)
             if (IsContinuation(field) && IsSet(json)) _continuation = field;
             if (field is "UnprocessedKeys" or "UnprocessedItems" && IsSet(json)) _unprocessed = field;
             (Source, Table) = (SourceOf(field), null);
+            _origin = field == "header" ? JsonSource.Etcd : Source ?? _origin;
             if (Source is null) return json.TrySkip();
             if (HasTables(field)) expected = JsonTokenType.StartObject;
         }
@@ -80,15 +87,12 @@ internal sealed class JsonEnvelope(EntryFile how)
             + "Pick one with --table, or leave out --bucket to import each into the bucket of its name.");
     }
 
-    /// <summary>Warns of what the file lacks.</summary>
-    public void Finish()
-    {
-        if (_continuation is not null)
-            how.Warn?.Invoke($"The dump is partial: its '{_continuation}' says that more rows follow. Import all of its pages.");
-        if (_unprocessed is not null)
-            how.Warn?.Invoke($"The dump is partial: its '{_unprocessed}' says that DynamoDB did only a part of the batch.");
-        if (how.Table is not null && _firstTable is null) how.Warn?.Invoke($"The file names no table '{how.Table}' with items.");
-    }
+    /// <summary>Why the dump lacks rows, once it has been read; null if it does not say so.</summary>
+    /// <remarks><paramref name="next"/>: the dump in the file after it, which may have the next page.</remarks>
+    public string? FindLack(JsonEnvelope? next) =>
+        _unprocessed is not null ? $"The dump is partial: its '{_unprocessed}' says that DynamoDB did only a part of the batch."
+        : _continuation is null || (_origin is not null && next?._origin == _origin) ? null
+        : $"The dump is partial: its '{_continuation}' says that more rows follow.";
 
     private static JsonSource? SourceOf(string field) => field switch
     {

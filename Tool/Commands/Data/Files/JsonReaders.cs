@@ -77,12 +77,7 @@ internal sealed class JsonArrayReader(JsonEnvelope? envelope, long firstLine)
         {
             if (Next(input, line) is not var (start, end))
             {
-                if (input.IsLast)
-                {
-                    envelope?.Finish();
-                    yield break;
-                }
-
+                if (input.IsLast) yield break;
                 await input.FillAsync(line, cancellationToken);
                 continue;
             }
@@ -94,7 +89,6 @@ internal sealed class JsonArrayReader(JsonEnvelope? envelope, long firstLine)
             input.Advance(end);
         }
 
-        envelope?.Finish();
         await foreach (var row in JsonLinesReader.ReadAsync(input, line, records, cancellationToken)) yield return row;
     }
 

@@ -115,6 +115,8 @@ internal sealed class JsonRecords(EntryFile how)
         const string hint = "If the table has a sort key, name both: --key-column PARTITION,SORT.";
         // A table has each key once, but a list of writes may repeat one.
         if (_source != JsonSource.DynamoWrite) throw new JsonException($"another item has the key '{entry.Key}' too. {hint}");
+        if (!how.AllowsPart)
+            throw new JsonException($"another item has the key '{entry.Key}' too. {hint} To keep only the last one, add --partial.");
         if (!_hasWarnedOfSortKey) Warn?.Invoke($"Several items have the key '{FieldText.Short(entry.Key)}', and only one is kept. {hint}");
         _hasWarnedOfSortKey = true;
         return entry;

@@ -15,7 +15,8 @@ namespace OrleansKv.Silo.Data.Import;
 /// </summary>
 /// <param name="client">The cluster.</param>
 /// <param name="keepsExisting">Whether a key that has another value stays as it is.</param>
-internal sealed class DataImporter(IKvClient client, bool keepsExisting)
+/// <param name="time">Decides what has expired.</param>
+internal sealed class DataImporter(IKvClient client, bool keepsExisting, ClusterTime time)
 {
     private static readonly DataTypeOptions DefaultLimits = new();
     private static readonly int DefaultValueBytes = new CoordinationOptions().MaxValueBytes;
@@ -28,7 +29,7 @@ internal sealed class DataImporter(IKvClient client, bool keepsExisting)
             throw new KvException(KvCodes.InvalidArgument, problem);
         var wanted = ValueOf(operation)
             ?? throw new KvException(KvCodes.InvalidArgument, "The operation makes no value, and an import does not delete keys.");
-        if (value.Expires <= DateTimeOffset.UtcNow) return ImportOutcome.Expired;
+        if (value.Expires <= time.Now) return ImportOutcome.Expired;
         var (read, expires) = (await ReadAsync(), value.Expires);
         // Where neither the file nor the bucket gives an expiry, a value is to live for ever.
         if (expires is null && read.Siblings is [{ ExpiresAt: not null }] && (await BucketAsync()).Ttl is null) expires = EntryValue.Never;
@@ -94,7 +95,8 @@ internal sealed class DataImporter(IKvClient client, bool keepsExisting)
             foreach (var piece in OperationPieces.Of(change).OrderBy(IsWithinDefaultLimits).Select(OperationCommands.Of))
             {
                 // All tries have one id, so that the piece counts once. A piece only adds, so its cells recognize a retry by themselves.
-                var options = new KvUpdateOptions { Id = Guid.NewGuid().ToString("N"), IsKeyNew = true, Ttl = KeyImporter.TtlOf(expires) };
+                var ttl = KeyImporter.TtlOf(expires, time);
+                var options = new KvUpdateOptions { Id = Guid.NewGuid().ToString("N"), IsKeyNew = true, Ttl = ttl };
                 await Patience.TryAsync(() => client.UpdateAsync(bucket, key, piece, options, cancellationToken), cancellationToken);
                 isBegun = true;
             }

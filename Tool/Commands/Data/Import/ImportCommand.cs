@@ -48,12 +48,19 @@ internal static class ImportCommand
         var absent = new Option<bool>("--if-absent") { Description = "Leaves keys alone that have a value." };
         var keepGoing = new Option<bool>("--keep-going") { Description = "Goes on after a problem; when left out the first one ends it." };
         var dryRun = new Option<bool>("--dry-run") { Description = "Only counts the rows, and names bad ones. It needs no cluster." };
+        var partial = new Option<bool>("--partial")
+        {
+            Description = "Takes a file that is only a part of the data, such as one page of a dump. When left out, that is refused.",
+        };
         var scan = new Option<bool>("--scan") { Description = "Reads a Redis server key by key, so that it need not make a snapshot." };
         var authority = Symbols.Value<string?>("--redis-ca", "FILE", "The authority of a rediss:// server; the machine's when left out.");
         var certificate = Symbols.Value<string?>("--redis-cert", "FILE", "The client certificate for a rediss:// server, in PEM.");
         var key = Symbols.Value<string?>("--redis-key", "FILE", "The private key of that certificate, if its file does not have it.");
         Symbol[] symbols =
-            [files, bucket, format, keyColumn, valueColumn, table, encoding, absent, keepGoing, dryRun, scan, authority, certificate, key];
+        [
+            files, bucket, format, keyColumn, valueColumn, table, encoding, absent, keepGoing, partial, dryRun, scan, authority,
+            certificate, key,
+        ];
         const string description = "Imports files or a Redis server. Safe to repeat; see docs/reference/import.md.";
         return DataCommand.Create("import", description, symbols, console, async (parsed, cluster, cancellationToken) =>
         {
@@ -63,8 +70,8 @@ internal static class ImportCommand
             var mode = new ImportMode(
                 parsed.GetValue(absent), parsed.GetValue(keepGoing), parsed.GetValue(dryRun), parsed.GetValue(scan),
                 new(parsed.GetValue(authority), parsed.GetValue(certificate), parsed.GetValue(key)));
-            return await ImportAsync(
-                parsed.GetValue(files)!, how with { Table = parsed.GetValue(table) }, cluster, mode, console, cancellationToken);
+            how = how with { Table = parsed.GetValue(table), AllowsPart = parsed.GetValue(partial) };
+            return await ImportAsync(parsed.GetValue(files)!, how, cluster, mode, console, cancellationToken);
         });
     }
 
@@ -105,15 +112,20 @@ internal static class ImportCommand
         var (watch, current, isWhole, badLines) = (Stopwatch.StartNew(), "", true, 0L);
         var progress = new ProgressLine(console.Error, console.IsErrorTerminal);
         using var repeats = new RepeatedKeys(Path.GetTempPath());
-        var keys = new KeyImporter(cluster.Client, mode.KeepsExisting);
+        using var inputs = new ImportFiles(files, console.Input);
+        var lacks = await inputs.FindLacksAsync(how, cancellationToken);
+        foreach (var lack in lacks) progress.Say(TerminalText.Lines($"kv: {(how.AllowsPart ? "warning: " : "")}{lack}"));
+        if (lacks.Count > 0 && !how.AllowsPart)
+            throw new CommandException("Nothing was imported. Name all pages in their order, or add --partial to import these alone.");
+        var keys = new KeyImporter(cluster.Client, mode.KeepsExisting, new ClusterTime());
         var importer = new Importer(cluster.Client.Bulk, keys, target, repeats, Report, mode.KeepsGoing);
         how = how with { Warn = warning => progress.Say(TerminalText.Lines($"kv: {current}: warning: {warning}")) };
         long read = 0, length = files.Sum(LengthOf);
-        foreach (var (file, server) in files.Zip(servers))
+        foreach (var (place, (file, server)) in files.Zip(servers).Index())
         {
             if (!isWhole && !mode.KeepsGoing) break;
-            current = file == StandardInput ? "standard input" : server?.ToString() ?? file;
-            await using var stream = file == StandardInput ? console.Input : server is null ? File.OpenRead(file) : Stream.Null;
+            current = server?.ToString() ?? ImportFiles.Describe(file);
+            await using var stream = server is null ? inputs.Open(place) : Stream.Null;
             try
             {
                 var rows = await RowsAsync(server, stream);

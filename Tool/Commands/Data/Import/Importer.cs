@@ -26,6 +26,7 @@ internal sealed class Importer(
     private const int RoomUnit = 16 * 1024;
 
     private readonly SemaphoreSlim _room = new(Room);
+    private bool _hasAskedTime;
 
     public ImportCounts Counts { get; } = new();
 
@@ -49,6 +50,8 @@ internal sealed class Importer(
                 else if (entry.IsProperties) await ImportAsync(row, isDoubtful: false, stop, cancellationToken);
                 else
                 {
+                    if (!_hasAskedTime && entry.Values.Any(static value => value.Expires < EntryValue.Never))
+                        await AskTimeAsync(stop.Token);
                     for (var units = UnitsOf(entry); units > 0; units--) await _room.WaitAsync(stop.Token);
                     await lanes[(uint)HashCode.Combine(entry.Bucket, entry.Key) % Lanes].Writer.WriteAsync(row, stop.Token);
                 }
@@ -87,6 +90,20 @@ internal sealed class Importer(
         }
 
         return true;
+    }
+
+    /// <summary>By this machine's clock, if that is wrong, values would be left out as expired, or live too long.</summary>
+    private async Task AskTimeAsync(CancellationToken cancellationToken)
+    {
+        _hasAskedTime = true;
+        try
+        {
+            keys.Time.Set((await redis.DescribeAsync(waits: true, cancellationToken)).Now);
+        }
+        catch (KvException failure) when (failure.Code == KvCodes.NotFound)
+        {
+            // A release before 0.3.0 does not tell.
+        }
     }
 
     private async Task WorkAsync(ChannelReader<FileRow> lane, CancellationTokenSource stop, CancellationToken cancellationToken)
@@ -145,7 +162,7 @@ internal sealed class Importer(
     {
         var seen = new HashSet<(string, string)>(rows.Count);
         // A later row of the same key must wait for the first one.
-        var puts = rows.ConvertAll(row => seen.Add(KeyOf(row)) ? KeyImporter.CreationOf(row.Entry!) : null);
+        var puts = rows.ConvertAll(row => seen.Add(KeyOf(row)) ? keys.CreationOf(row.Entry!) : null);
         List<(FileRow, bool)> rest = [];
         foreach (var (row, outcome) in rows.Zip(await bulk.TryAsync(puts, isMinimal: true, cancellationToken)))
         {

@@ -13,7 +13,8 @@ namespace OrleansKv.Silo.Data.Import;
 /// </summary>
 /// <param name="client">The cluster.</param>
 /// <param name="keepsExisting">Whether a key that has another value stays as it is.</param>
-internal sealed class KeyImporter(IKvClient client, bool keepsExisting)
+/// <param name="time">Decides what has expired, and how long the other values live.</param>
+internal sealed class KeyImporter(IKvClient client, bool keepsExisting, ClusterTime time)
 {
     private const string NulProblem = "The key has the character NUL, which HTTP cannot carry. A backup keeps it.";
 
@@ -23,19 +24,21 @@ internal sealed class KeyImporter(IKvClient client, bool keepsExisting)
     private static readonly KvCondition NeverHolds = KvCondition.Matches("0");
     private static readonly int DefaultSiblingBytes = new VersioningOptions().MaxSiblingBytes;
 
-    private readonly DataImporter _data = new(client, keepsExisting);
+    private readonly DataImporter _data = new(client, keepsExisting, time);
     private readonly ConcurrentDictionary<string, bool> _isLinearizable = new(StringComparer.Ordinal);
 
     /// <summary>Whether the last keys were there already: then it is cheaper to read first. A guess, which may be out of date.</summary>
     private volatile bool _isReadFirst;
 
+    public ClusterTime Time => time;
+
     /// <summary>The put that imports a new key, if one put is enough.</summary>
-    public static KvPut? CreationOf(Entry entry) =>
+    public KvPut? CreationOf(Entry entry) =>
         entry.Values is [{ ContentType: not DataText.OperationMediaType } value]
-        && !(value.Expires is { } end && end <= DateTimeOffset.UtcNow)
+        && !(value.Expires is { } end && end <= time.Now)
             ? new(
                 (entry.Bucket, entry.Key), value.Bytes,
-                new KvPutOptions { Condition = KvCondition.Absent, ContentType = value.ContentType, Ttl = TtlOf(value.Expires) })
+                new KvPutOptions { Condition = KvCondition.Absent, ContentType = value.ContentType, Ttl = TtlOf(value.Expires, time) })
             : null;
 
     /// <summary>Why no cluster would take an entry's bucket or key; null if both are valid.</summary>
@@ -50,7 +53,7 @@ internal sealed class KeyImporter(IKvClient client, bool keepsExisting)
         if (entry.Key.Contains('\0')) throw new KvException(KvCodes.InvalidArgument, NulProblem);
         if (entry is { IsLiteral: false, Values: [{ ContentType: DataText.OperationMediaType } operation] })
             return await _data.ImportAsync(entry.Bucket, entry.Key, operation, cancellationToken);
-        var now = DateTimeOffset.UtcNow;
+        var now = time.Now;
         if (entry.Values.Any(value => value.Expires <= now))
         {
             entry = entry with { Values = entry.Values.RemoveAll(value => value.Expires <= now) };
@@ -161,16 +164,16 @@ internal sealed class KeyImporter(IKvClient client, bool keepsExisting)
         var value = entry.Values[index];
         return Patience.WithinRateAsync(
             () => client.PutAsync(
-                entry.Bucket, entry.Key, value.Bytes, options with { ContentType = value.ContentType, Ttl = TtlOf(value.Expires) },
+                entry.Bucket, entry.Key, value.Bytes, options with { ContentType = value.ContentType, Ttl = TtlOf(value.Expires, time) },
                 cancellationToken),
             cancellationToken);
     }
 
-    internal static TimeSpan? TtlOf(DateTimeOffset? expires)
+    internal static TimeSpan? TtlOf(DateTimeOffset? expires, ClusterTime time)
     {
         if (expires is not { } end) return null;
         if (end == EntryValue.Never) return TimeSpan.Zero;
-        var left = end - DateTimeOffset.UtcNow;
+        var left = end - time.Now;
         return left < TimeSpan.FromSeconds(1) ? TimeSpan.FromSeconds(1) : left;
     }
 

@@ -38,10 +38,12 @@ internal sealed class RedisImport(
         if (copy is not null) await content.CopyToAsync(copy, cancellationToken);
         file = copy ?? file;
         var (reader, databases) = Check(file, null, cancellationToken);
-        if (reader.IsOfCluster) Warn("This file is from one node of a Redis Cluster. Import a file of each shard.");
         const string commands = "This append-only file (AOF) has commands after its snapshot, and an import does not run them. "
             + "Let Redis load it, and import from that server, or the file that SAVE writes.";
         if (reader.HasCommands && !mode.KeepsGoing) throw new CommandException(commands);
+        if (reader.IsOfCluster) AllowPart("This file is from one node of a Redis Cluster, so it lacks the keys of the other shards.");
+        if (reader is { IsBaseOfAof: true, HasCommands: false })
+            AllowPart("This is the base of an append-only file (AOF). Later writes are in its .incr.aof files, which are not read.");
         await foreach (var row in RowsAsync(RedisSnapshot.Open(file, _limits, cancellationToken).ReadFile(), databases, cancellationToken))
             yield return row;
         if (reader.HasCommands) throw new CommandException(commands);
@@ -170,6 +172,9 @@ internal sealed class RedisImport(
     private async ValueTask<string?> ProblemOfAsync(string bucket, CancellationToken cancellationToken) => !_hasCluster ? null
         : _problemOfBucket.TryGetValue(bucket, out var known) ? known
         : _problemOfBucket[bucket] = await target.ProblemOfAsync(bucket, cancellationToken);
+
+    private void AllowPart(string lack) =>
+        Warn(how.AllowsPart ? lack : throw new CommandException($"{lack} Import from the running Redis, or add --partial."));
 
     private void Warn(string warning) => how.Warn?.Invoke(warning);
 }

@@ -39,6 +39,9 @@ internal sealed class RdbReader(RdbInput input, int maxValueBytes, long now)
     /// <summary>Whether a node of a Redis Cluster wrote it. Releases before Redis 7.4 and Valkey 8 do not tell.</summary>
     public bool IsOfCluster { get; private set; }
 
+    /// <summary>Whether later writes are in other files.</summary>
+    public bool IsBaseOfAof { get; private set; }
+
     /// <summary>Whether it is an append-only file with commands after the snapshot.</summary>
     public bool HasCommands { get; private set; }
 
@@ -98,8 +101,7 @@ internal sealed class RdbReader(RdbInput input, int maxValueBytes, long now)
                 var (name, value) = (input.ReadString(RdbString.PrefixBytes).Text, input.ReadString(RdbString.PrefixBytes).Text);
                 IsOfCluster |= name == "slot-info";
                 _isOfAof |= (name, value) is ("aof-base" or "aof-preamble", "1");
-                if ((name, value) is ("aof-base", "1"))
-                    Warn("This is the base of an append-only file (AOF). Later writes are in its .incr.aof files, which are not read.");
+                IsBaseOfAof |= (name, value) is ("aof-base", "1");
                 return true;
             case Opcode.TableSizes or Opcode.IdleTime:
                 input.SkipNumbers(code == Opcode.TableSizes ? 2 : 1);
