@@ -60,7 +60,8 @@ internal sealed class RestoreEndpoint(ClusterGrains grains, FrontDoorAdmission a
                 "access" => RestoreStep.Access,
                 "compare" => RestoreStep.Compare,
                 "replace" => RestoreStep.Replace,
-                _ => throw new BadInputException("step must be 'check', 'store', 'access', 'compare' or 'replace'."),
+                "mark" => RestoreStep.Mark,
+                _ => throw new BadInputException("step must be 'check', 'mark', 'store', 'access', 'compare' or 'replace'."),
             };
         }
         return step;

@@ -39,7 +39,7 @@ internal static class RepairPaths
         var operation = operations.Operation(
             "restore",
             "Takes records of a backup, as `kv restore` sends them, and joins them with what the replicas hold.",
-            [InQuery("step", DocumentSchemas.Choice("What to do with the body.", "check", "store", "access", "compare", "replace"))],
+            [InQuery("step", DocumentSchemas.Choice("What to do.", "check", "mark", "store", "access", "compare", "replace"))],
             [(200, operations.Json("What the step found or did.", "RestoreReceipt")), (204, Bare("Without a step: they are stored."))],
             [
                 .. Always, ProblemKind.RequestTimeout, ProblemKind.UnsupportedMediaType, ProblemKind.ValueTooLarge,
@@ -65,13 +65,7 @@ internal static class RepairSchemas
             ("id", Text("The round's id.")),
             ("exchanges", Whole("Exchanges of a range between two replicas that belong to it.")),
             ("unreached", Array(Text("A node that takes no part because it did not answer."))))),
-        ("RestoreReceipt", Object(
-            ("hasKeys", Truth("Whether the target has keys already.")),
-            ("kept", Array(Text("A bucket whose properties stay."))),
-            ("superseded", Whole("Records whose value lost to a newer version.")),
-            ("refused", Array(Object(("bucket", Text("A bucket whose records were left out.")), ("reason", Text("Why."))))),
-            ("notes", Array(Text("A sentence for the operator."))),
-            ("same", Whole("Keys that were as `compare` or `replace` names them.")))),
+        ("RestoreReceipt", Receipt()),
         .. ScrubPaths.Schemas(),
         ("RepairRound", Round()),
         ("Repair", Object(("rounds", Array(Reference("RepairRound", document))), ("nodes", Array(Node())))),
@@ -82,6 +76,20 @@ internal static class RepairSchemas
             ("paused", Truth("What the nodes were told.")),
             ("unreached", Array(Text("A node that did not answer."))))),
     ];
+
+    private static OpenApiSchema Receipt()
+    {
+        var schema = Object(
+            ("hasKeys", Truth("Whether the target has keys already.")),
+            ("kept", Array(Text("A bucket whose properties stay."))),
+            ("superseded", Whole("Records whose value lost to a newer version.")),
+            ("refused", Array(Object(("bucket", Text("A bucket whose records were left out.")), ("reason", Text("Why."))))),
+            ("notes", Array(Text("A sentence for the operator."))),
+            ("same", Whole("Keys that were as `compare` or `replace` names them.")));
+        // Only from a check of the whole cluster, from feature level 3 on.
+        schema.Properties!["marks"] = Array(Text("What an earlier `mark` has left."));
+        return schema;
+    }
 
     private static OpenApiSchema Round() => Object(
         ("id", Text("The round's id.")),

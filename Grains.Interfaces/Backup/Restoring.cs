@@ -43,6 +43,9 @@ internal enum RestoreStep
 
     /// <summary>The body names a bucket, and what readers are to see of some keys. Those that differ get new writes.</summary>
     Replace,
+
+    /// <summary>The body has marks, a line each. The cluster remembers them, so that the tool can tell a rerun.</summary>
+    Mark,
 }
 
 /// <summary>What a step of a restore found or did.</summary>
@@ -74,6 +77,10 @@ internal sealed record RestoreReceipt
     /// <summary>How many keys were already as a comparison or a replacement names them. Cells of data types are not counted.</summary>
     [Id(6)]
     public int Same { get; init; }
+
+    /// <summary>From a check of the whole cluster: the marks of earlier restores. Null if the cluster cannot remember any.</summary>
+    [Id(7), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string[]? Marks { get; init; }
 }
 
 /// <summary>A bucket whose records were left out, while the others were stored.</summary>

@@ -42,6 +42,9 @@ internal sealed record CatalogChange
     /// <inheritdoc cref="CatalogState.HistoryUntil"/>
     public long HistoryUntil { get; init; }
 
+    /// <inheritdoc cref="CatalogState.Restores"/>
+    public string[]? Restores { get; init; }
+
     public static string Write(params IEnumerable<CatalogChange> changes) => JsonSerializer.Serialize(changes.ToArray(), Json);
 
     public static CatalogChange[] Read(CatalogRecord record) => JsonSerializer.Deserialize<CatalogChange[]>(record.Changes, Json)!;

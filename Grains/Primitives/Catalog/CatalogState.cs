@@ -42,6 +42,9 @@ internal sealed record CatalogState
     /// <summary>Until when the nodes keep a history for backups, in Unix milliseconds.</summary>
     public long HistoryUntil { get; init; }
 
+    /// <summary>The marks of the latest restores that were begun, oldest first, from feature level 3 on; null for none.</summary>
+    public string[]? Restores { get; init; }
+
     /// <summary>The entries that users have made.</summary>
     public int Count => Buckets.Count + Keys.Count + Deletions.Count + Links.Count + Copies.Count;
 
@@ -70,6 +73,7 @@ internal sealed record CatalogState
             ForgottenUpTo = upTo,
             LastBackup = Math.Max(LastBackup, change.LastBackup),
             HistoryUntil = Math.Max(HistoryUntil, change.HistoryUntil),
+            Restores = change.Restores ?? Restores,
             Links = Set(Links, change.Links, static each => each.Link.Name, static each => each.Link.Target is null),
             Copies = Set(Copies, change.Copies, static each => each.Bucket),
         };
@@ -86,6 +90,7 @@ internal sealed record CatalogState
         ForgottenUpTo = ForgottenUpTo,
         LastBackup = LastBackup,
         HistoryUntil = HistoryUntil,
+        Restores = Restores,
         Links = [.. Links.Values],
         Copies = [.. Copies.Values],
     }));

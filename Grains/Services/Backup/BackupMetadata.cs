@@ -39,6 +39,10 @@ internal sealed class BackupMetadata
     public RingState? FindRing(int keyRanges) => _agreed ?? (_noted is null ? null
         : RingStates.Founding(_noted.Members.Select(static each => new RingMember(each.Node, each.Weight, each.Zone)), keyRanges));
 
+    /// <summary>Whether the newest ring says that a node has left or was removed, and has not joined again.</summary>
+    public bool IsFormer(string node) => _agreed?.FindFormer(node) is not null
+        && !_agreed.Memberships.Any(each => each.Members.Any(member => member.Node == node));
+
     /// <summary>Takes the states of one node, by their names.</summary>
     public void Learn(ILookup<string, ImmutableArray<byte>> states)
     {

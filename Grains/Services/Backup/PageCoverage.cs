@@ -12,6 +12,14 @@ internal readonly record struct Redundancy(int N, int W, Consistency Consistency
         bucket.Consistency,
         bucket.Consistency != Consistency.Linearizable && bucket.W.Kind == QuorumKind.LocalQuorum);
 
+    /// <summary>True if a whole write quorum of a range's homes is missing. A local one is a majority of those in any zone.</summary>
+    public bool IsLostWith(IEnumerable<string> homes, Func<string, bool> isMissing, Func<string, string?> zoneOf)
+    {
+        var (w, isLocal) = (W, IsLocal);
+        return homes.Take(N).GroupBy(node => isLocal ? zoneOf(node) : null)
+            .Any(nodes => nodes.Count(isMissing) >= (isLocal ? QuorumArithmetic.Majority(nodes.Count()) : Math.Min(nodes.Count(), w)));
+    }
+
     public override string ToString() => IsLocal ? $"n={N}, local quorum" : $"n={N}, w={W}";
 }
 
@@ -35,11 +43,8 @@ internal sealed class PageCoverage(
 
     public int MajorityOf(Redundancy bucket) => QuorumArithmetic.Majority(Math.Min(bucket.N, homes.Length));
 
-    /// <summary>True if a whole write quorum is missing. A local one is a majority of the replicas in any zone.</summary>
     public bool HasGap(Redundancy bucket, IEnumerable<string> damaged) =>
-        homes.Take(bucket.N).GroupBy(node => bucket.IsLocal ? zoneOf(node) : null).Any(nodes =>
-            nodes.Count(node => !IsSound(node, bucket) || damaged.Contains(node))
-            >= (bucket.IsLocal ? QuorumArithmetic.Majority(nodes.Count()) : Math.Min(nodes.Count(), bucket.W)));
+        bucket.IsLostWith(homes, node => !IsSound(node, bucket) || damaged.Contains(node), zoneOf);
 
     public string? GapOf(string names, Redundancy bucket) =>
         HasGap(bucket, []) ? $"Too few replicas of {names} ({bucket}): {Explain(Unsound(bucket))}." : null;

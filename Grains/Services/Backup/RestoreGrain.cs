@@ -41,6 +41,7 @@ public sealed class RestoreGrain(IServiceProvider services) : WorkerGrain, IRest
         RestoreStep.Check => TakeAsync(body, sets => _buckets.CheckAsync(sets.FindAll(IsProperties))),
         RestoreStep.Access => _access.AddAsync(body.Value),
         RestoreStep.Compare or RestoreStep.Replace => ReplaceAsync(body, writes: step == RestoreStep.Replace),
+        RestoreStep.Mark => _buckets.MarkAsync(body.Value),
         RestoreStep.Store => TakeAsync(body, StoreAsync),
         _ => Task.FromResult(new RestoreReceipt { Error = RequestRules.Invalid("This node's release does not know the step.") }),
     });

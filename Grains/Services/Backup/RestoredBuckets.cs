@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
@@ -45,7 +46,7 @@ internal sealed record BucketRecord(string Name, BucketProperties Properties, lo
 /// <summary>Decides whether this cluster can take a backup's buckets, and sets their properties. For the turns of a grain.</summary>
 internal sealed class RestoredBuckets(Peers peers, ClusterCatalog catalog, BucketLookup lookup, BucketChanges changes, LinkedBuckets linked)
 {
-    private const int AtOnce = 32;
+    private const int AtOnce = 32, MostMarks = 64, MarkLength = 32;
 
     private DateTimeOffset Deadline => peers.Time.GetUtcNow() + RestoreGrain.CallTimeout;
 
@@ -54,7 +55,7 @@ internal sealed class RestoredBuckets(Peers peers, ClusterCatalog catalog, Bucke
     {
         // A deletion that this node has missed would take the restored keys on arrival.
         if ((await catalog.SyncAsync(Deadline)).Error is { } error) return new() { Error = error };
-        if (objects.Count == 0) return new() { HasKeys = await HasAnyKeysAsync() };
+        if (objects.Count == 0) return new() { HasKeys = await HasAnyKeysAsync(), Marks = MarksOf(peers.Catalog.State) };
         var all = new List<RestoreReceipt>();
         foreach (var some in objects.Chunk(AtOnce))
             all.AddRange(await Task.WhenAll(some.Select(each => CheckAsync(BucketRecord.Read(each)!))));
@@ -80,6 +81,25 @@ internal sealed class RestoredBuckets(Peers peers, ClusterCatalog catalog, Bucke
 
         return null;
     }
+
+    /// <inheritdoc cref="RestoreStep.Mark"/>
+    public async Task<RestoreReceipt> MarkAsync(ImmutableArray<byte> body)
+    {
+        var marks = Encoding.ASCII.GetString(body.AsSpan()).Split('\n', MostMarks);
+        if (!marks.All(static mark => mark.Length == MarkLength && mark.All(char.IsAsciiHexDigitLower)))
+            return new() { Error = RequestRules.Invalid($"The body must be 1 to {MostMarks} lines of {MarkLength} hex digits.") };
+        // The first change of a cluster that has just started decides its level.
+        var error = peers.Catalog.State.Version > 0 ? null
+            : await catalog.ChangeAsync(static state => new(state.Version == 0 ? new() : null), Deadline);
+        return new() { Error = error ?? await catalog.ChangeAsync(Add, Deadline) };
+
+        Ruling Add(CatalogState state) => new(MarksOf(state) is { } known && !marks.All(known.Contains)
+            ? new() { Restores = [.. known.Except(marks).Union(marks).TakeLast(MostMarks)] }
+            : null);
+    }
+
+    private static string[]? MarksOf(CatalogState state) =>
+        state.Version == 0 || state.Level >= FeatureLevel.PeerProof ? state.Restores ?? [] : null;
 
     private static RequestError Refusal(BucketRecord bucket, string reason) =>
         RequestRules.Invalid($"The bucket '{bucket.Name}' cannot be restored to this cluster: {reason}");

@@ -15,7 +15,7 @@ internal sealed class BackupCommand
 
     private readonly Option<DirectoryInfo?> _data = new("--data")
     {
-        Description = "Copies this data directory of all nodes, or of one. When left out: data or data/cluster, if only one has data.",
+        Description = "Copies this data directory of all nodes, or of one. When left out: data or data/cluster, if it fits the cluster.",
     };
 
     private readonly Option<bool> _stream = new("--stream")
@@ -43,7 +43,7 @@ internal sealed class BackupCommand
     private readonly Option<bool> _list = new("--list") { Description = "Makes no backup, but lists the repository's restore points." };
 
     private readonly Option<TimeSpan?> _prune = Symbols.Duration(
-        "--prune", "Removes the points that no time within this age needs, such as 14d. Alone, it makes no backup.");
+        "--prune", "Keeps only the points for this long before the last one, such as 14d. Alone, it makes no backup.");
 
     private readonly Option<bool> _allowIncomplete = new("--allow-incomplete")
     {
@@ -93,9 +93,13 @@ internal sealed class BackupCommand
         await output.WriteLineAsync(string.Create(
             CultureInfo.InvariantCulture,
             $"{name}: {Describe(reader.Header, summary)}, as of {summary.Moment?.Time ?? reader.Header.Began:u}"));
-        if (reader.Header.Parent is not null)
-            progress.Say("Warning: this is an increment, and no backup by itself. Verify the directory of its repository.");
         var exitCode = Report(summary, progress);
+        if (reader.Header.Parent is not null)
+        {
+            progress.Say("kv: This is an undamaged increment, but no backup by itself. Verify the directory of its repository.");
+            exitCode = ExitCode.Failed;
+        }
+
         await output.WriteLineAsync(exitCode == ExitCode.Done ? "ok" : "INCOMPLETE");
         return exitCode;
     }
@@ -159,24 +163,23 @@ internal sealed class BackupCommand
         var door = doors.Read(parsed, readsVariable: false);
         var variable = hasUrl || hasPort ? "" : Environment.GetEnvironmentVariable(ClusterUrl.Variable) ?? "";
         var namesCluster = hasUrl || hasPort || variable.Length > 0;
-        // Earlier releases ignored the variable, so a wrong one must not fail a copy of directories.
+        // Earlier releases ignored the variable, so a wrong one must not fail a copy of named directories.
         string? wrongVariable = null;
         var ambient = variable.Length > 0 ? ClusterUrl.Read(variable, ClusterUrl.Variable, why => wrongVariable = why) : null;
         door = door with { Url = ambient ?? door.Url };
+        if (wrongVariable is not null && data is null) throw Misuse(wrongVariable);
         if (!isStream && (data is not null || !namesCluster || DirectoryBackup.HasUsualData))
         {
             var copy = await DirectoryBackup.PrepareAsync(data, door, cancellationToken);
-            // Data that merely lies here is not what --url means.
-            if (data is not null || !hasUrl || !copy.IsOfOtherCluster)
+            // Data that merely lies here stands for a named cluster only if it is all of that cluster's.
+            if (data is not null || !namesCluster || copy.IsWholeCluster)
             {
                 if (copy.CheckOwner(isDataNamed: data is not null, hasUrl, hasPort, hasVariable: ambient is not null) is { } warning)
                     await _error.WriteLineAsync(warning);
-                await copy.RunAsync(new DirectoryInfo(target), _output, cancellationToken);
-                return ExitCode.Done;
+                return await copy.RunAsync(new DirectoryInfo(target), _output, cancellationToken);
             }
         }
 
-        if (wrongVariable is not null) throw Misuse(wrongVariable);
         var progress = new ProgressLine(_error, _console.IsErrorTerminal);
         var others = (parsed.GetValue(_fallbacks) ?? []).Select(url => door with { Url = url });
         using var client = new BackupClient([door, .. others], PatienceOf(parsed), progress.Say);

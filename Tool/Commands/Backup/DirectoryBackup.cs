@@ -32,6 +32,7 @@ internal sealed class DirectoryBackup
     private readonly List<string> _sources;
     private readonly List<string> _names;
     private readonly Door _door;
+    private readonly ClusterTime _time = new();
 
     /// <summary>What the cluster at the door says of itself; null if none answers.</summary>
     private JsonElement? _answer;
@@ -46,6 +47,11 @@ internal sealed class DirectoryBackup
 
     /// <summary>True if a cluster answers, and the data is not its own.</summary>
     public bool IsOfOtherCluster { get; private set; }
+
+    /// <summary>True if a cluster answers, runs on the data, and has no other node.</summary>
+    public bool IsWholeCluster => IsOfRunningCluster && Members.TrueForAll(_names.Contains!);
+
+    private bool IsOfRunningCluster => _isInUse && HasSameNames && !IsOfOtherCluster;
 
     private List<string?> Members => _answer is { } cluster ? MembersOf(cluster) : [];
 
@@ -88,13 +94,14 @@ internal sealed class DirectoryBackup
             : null;
     }
 
-    public async Task RunAsync(DirectoryInfo target, TextWriter output, CancellationToken cancellationToken)
+    /// <summary>Returns the exit code.</summary>
+    public async Task<int> RunAsync(DirectoryInfo target, TextWriter output, CancellationToken cancellationToken)
     {
         target = WithoutSlash(target);
         using var directory = new BackupDirectory(target);
-        var (began, watch, progress) = (DateTimeOffset.UtcNow, Stopwatch.StartNew(), new ProgressLine(output));
+        var (began, watch, progress) = (_time.Now, Stopwatch.StartNew(), new ProgressLine(output));
         var copies = _sources.ConvertAll(source => new StoreCopy(source, directory.PathFor(Path.GetFileName(source))));
-        var cluster = _isInUse && HasSameNames && !IsOfOtherCluster ? _answer : null;
+        var cluster = IsOfRunningCluster ? _answer : null;
 
         // What is closed may take long where it has to be copied. What has been written since does not.
         foreach (var (i, copy) in copies.Index())
@@ -115,7 +122,7 @@ internal sealed class DirectoryBackup
         var version = BackupCommand.Version;
         var nodes = copies.Zip(_names, static (copy, name) => new BackupNode(name, copy.Name, copy.Files, copy.Bytes))
             .Select(node => node with { Tail = StoreCopy.TailOf(node.PathIn(target)) });
-        var manifest = new BackupManifest(BackupManifest.CurrentFormat, version, began, DateTimeOffset.UtcNow, [.. nodes], cluster);
+        var manifest = new BackupManifest(BackupManifest.CurrentFormat, version, began, _time.Now, [.. nodes], cluster);
         manifest.Write(target);
 
         var bytes = PlanText.Bytes(manifest.Nodes.Sum(static node => node.Bytes));
@@ -130,10 +137,11 @@ internal sealed class DirectoryBackup
             await client.CompleteAsync(identity, began, cancellationToken);
         }
 
-        if (apart < MostApart) return;
+        if (apart < MostApart) return ExitCode.Done;
         await output.WriteLineAsync(
             $"The nodes were copied {BackupCommand.Seconds(apart)} apart. If one had just come back, writes that others kept for it "
             + "may be missing: make another backup when the machine has less to do.");
+        return ExitCode.Failed;
     }
 
     private static List<string?> MembersOf(JsonElement cluster) =>
@@ -195,7 +203,10 @@ internal sealed class DirectoryBackup
         try
         {
             using var answer = JsonDocument.Parse(await http.GetByteArrayAsync("v1/cluster", cancellationToken));
-            return MembersOf(answer.RootElement).Count > 0 ? answer.RootElement.Clone() : null;
+            if (MembersOf(answer.RootElement).Count == 0) return null;
+            using var time = await http.GetAsync(new Uri(ClusterTime.Route, UriKind.Relative), cancellationToken);
+            if (time.IsSuccessStatusCode) _time.Read(await time.Content.ReadAsStringAsync(cancellationToken));
+            return answer.RootElement.Clone();
         }
         catch (Exception exception) when (exception
             is HttpRequestException or OperationCanceledException or JsonException or KeyNotFoundException or InvalidOperationException)

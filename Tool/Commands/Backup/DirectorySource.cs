@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
+using OrleansKv.Client.Api.Buckets;
 using OrleansKv.Coordination;
 using OrleansKv.Ring;
 using OrleansKv.Silo.Data;
@@ -15,7 +16,10 @@ internal sealed class DirectorySource(DirectoryInfo[] backups, RestoreSelection 
     private const string Elsewhere = "Copies of other nodes may have the same keys.";
     private const int MostNames = 10;
 
-    private static readonly int DefaultN = new CoordinationOptions().DefaultBucket.N;
+    private static readonly BucketProperties UsualDefaults = new CoordinationOptions().DefaultBucket;
+
+    /// <summary>As long as a cluster keeps a tombstone by default.</summary>
+    private static readonly TimeSpan MostApart = TimeSpan.FromDays(1);
 
     private readonly BackupManifest[] _manifests = Array.ConvertAll(backups, BackupManifest.Read);
     private readonly List<(string Node, string Path, StoreCopyReader Reader)> _copies = [];
@@ -32,6 +36,11 @@ internal sealed class DirectorySource(DirectoryInfo[] backups, RestoreSelection 
 
     public override IEnumerable<string> Warnings => _warnings;
 
+    public override IEnumerable<string> Editions => _manifests.Select(static each => $"{each.Began:O}");
+
+    public override string? Risk => _manifests.Max(static each => each.Began) - _manifests.Min(static each => each.Began) < MostApart ? null
+        : "The directories were backed up more than a day apart. The older ones may bring back values that were deleted in between.";
+
     public override long? DistinctKeys => _known.Count - _buckets;
 
     public override async Task<BackupContents> OpenAsync(RestoreProgress progress, CancellationToken cancellationToken)
@@ -47,6 +56,7 @@ internal sealed class DirectorySource(DirectoryInfo[] backups, RestoreSelection 
 
         if (_metadata.Clusters.Count > 1)
             throw new CommandException("The directories come from different clusters. Restore those of one cluster at a time.");
+        await LeaveOutFormerAsync();
         var (began, buckets) = (_manifests.Min(static each => each.Began), new List<BucketRecord>());
         await foreach (var piece in ReadAsync(BackupPart.Buckets, began).WithCancellation(cancellationToken))
             buckets.AddRange(piece().Select(static each => BucketRecord.Read(each) ?? throw Unreadable()));
@@ -73,6 +83,11 @@ internal sealed class DirectorySource(DirectoryInfo[] backups, RestoreSelection 
     private static JsonObject? ClusterOf(BackupManifest manifest) =>
         manifest.Cluster is { ValueKind: JsonValueKind.Object } json ? JsonObject.Create(json) : null;
 
+    private static BucketProperties DefaultsOf(JsonObject? cluster) =>
+        cluster?["defaults"] is JsonObject json && BucketReader.TryRead(Encoding.UTF8.GetBytes(json.ToJsonString()), out var change, out _)
+            ? change.ApplyTo(UsualDefaults, UsualDefaults)
+            : UsualDefaults;
+
     private static RingState? RingOf(JsonObject? cluster, int keyRanges) => cluster?["nodes"] is not JsonArray { Count: > 0 } nodes ? null
         : RingStates.Founding(
             from node in nodes
@@ -88,6 +103,17 @@ internal sealed class DirectorySource(DirectoryInfo[] backups, RestoreSelection 
             $"The log in {path} was cut off or changed after the backup, so the last writes of {node.Node} may be missing. {Elsewhere}");
     }
 
+    /// <summary>The cluster has reaped tombstones without them, so their copies may have values that were deleted since.</summary>
+    private async Task LeaveOutFormerAsync()
+    {
+        foreach (var copy in _copies.FindAll(copy => _metadata.IsFormer(copy.Node)))
+        {
+            _warnings.Add($"The copy of {copy.Node} is left out: that node was no member any more.");
+            _copies.Remove(copy);
+            await copy.Reader.DisposeAsync();
+        }
+    }
+
     private async IAsyncEnumerable<RecordPiece> ReadAsync(BackupPart part, DateTimeOffset now)
     {
         foreach (var copy in _copies)
@@ -100,8 +126,8 @@ internal sealed class DirectorySource(DirectoryInfo[] backups, RestoreSelection 
             .OrderBy(static key => key.WithdrawnAt is null).DistinctBy(static key => key.Id);
 
     /// <summary>
-    /// Finds the members without a copy, and the buckets that had all replicas of some range on them. The ring's token settings are not
-    /// stored. Other ones would give other ranges, but about as many.
+    /// Finds the members without a copy, and the buckets that had a write quorum of some range on them. The ring's token settings are
+    /// not stored. Other ones would give other ranges, but about as many.
     /// </summary>
     private void CheckNodes(JsonObject? cluster, List<BucketRecord> buckets)
     {
@@ -116,19 +142,21 @@ internal sealed class DirectorySource(DirectoryInfo[] backups, RestoreSelection 
         var present = _copies.Select(static copy => copy.Node).ToHashSet();
         var missing = string.Join(", ", ring.Nodes.Except(present));
         if (missing is "") return;
-        _warnings.Add($"The backup has no copy of these nodes: {missing}. Writes that had reached only them are missing.");
+        _warnings.Add($"The backup has no copy of these nodes: {missing}. Writes that no other node had, as with w=1, are missing.");
         var wanted = buckets.Where(each => (selection.Bucket ?? each.Name) == each.Name)
-            .Select(static each => (Name: $"'{each.Name}'", each.Properties.N)).ToList();
+            .Select(static each => (Name: $"'{each.Name}'", each.Properties)).ToList();
         if (selection.Bucket is null || wanted.Count == 0)
-            wanted.Add(("any bucket with the default properties", (int?)cluster?["defaults"]?["n"] ?? DefaultN));
-        foreach (var group in wanted.GroupBy(static each => each.N, static each => each.Name))
+            wanted.Add(("any bucket with the default properties", DefaultsOf(cluster)));
+        var zones = state.Memberships.SelectMany(static each => each.Members).ToLookup(static each => each.Node, static each => each.Zone);
+        foreach (var group in wanted.GroupBy(static each => Redundancy.Of(each.Properties), static each => each.Name))
         {
-            var lost = Enumerable.Range(0, ring.KeyRanges).Count(range => !present.Overlaps(ring.LayoutOf(range).ReadList.Take(group.Key)));
+            var lost = Enumerable.Range(0, ring.KeyRanges).Count(range =>
+                group.Key.IsLostWith(ring.LayoutOf(range).ReadList, node => !present.Contains(node), node => zones[node].LastOrDefault()));
             if (lost == 0) continue;
             var names = string.Join(", ", group.Take(MostNames)) + (group.Skip(MostNames).Any() ? " and others" : "");
             _gaps.Add(
-                $"About {Math.Max(1, 100 * lost / ring.KeyRanges)}% of the key ranges are missing for n={group.Key}: {names}. "
-                + $"Name the backups of {missing} in the same command.");
+                $"About {Math.Max(1, 100 * lost / ring.KeyRanges)}% of the key ranges may lack acknowledged writes "
+                + $"of {names} ({group.Key}). Name the backups of {missing} in the same command.");
         }
     }
 }

@@ -39,7 +39,8 @@ internal sealed class ReplaceRun(
         }
         catch (Exception exception) when (exception is CommandException or IOException or InvalidDataException)
         {
-            throw new CommandException($"{exception.Message} Nothing was changed.");
+            var exitCode = (exception as CommandException)?.ExitCode ?? ExitCode.Failed;
+            throw new CommandException($"{exception.Message} Nothing was changed.", exitCode);
         }
 
         var which = selection.Prefix is "" ? "" : $" that begin with '{TerminalText.OneLine(selection.Prefix)}'";

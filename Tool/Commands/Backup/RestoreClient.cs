@@ -22,6 +22,9 @@ internal sealed class RestoreClient(Door door, Action<string>? failed = null) : 
 
     public string Description => $"{Describe(_cluster?["name"]?.ToString(), Identity)} at {door.Url.ToString().TrimEnd('/')}";
 
+    /// <summary>Known after <see cref="CheckAsync"/>.</summary>
+    public ClusterTime Time { get; } = new();
+
     public bool IsSending => Volatile.Read(ref _running) > 0;
 
     /// <summary>Many clusters have the default name, so the identity is shown too.</summary>
@@ -32,6 +35,7 @@ internal sealed class RestoreClient(Door door, Action<string>? failed = null) : 
     /// <exception cref="CommandException">There is none.</exception>
     public async Task CheckAsync(CancellationToken cancellationToken)
     {
+        if (_cluster is not null) return;
         var answer = await TryAsync("v1/cluster", null, cancellationToken);
         if (answer.Status is 0 or HttpStatusCode.NotFound)
         {
@@ -44,6 +48,29 @@ internal sealed class RestoreClient(Door door, Action<string>? failed = null) : 
         // Such a cluster may store the records that it is only asked to check.
         if ((int?)_cluster["catalog"]?["featureLevel"] is null or FeatureLevel.BeforeCatalog)
             throw new CommandException("The cluster runs at feature level 1. Upgrade it first, or restore with the kv of its release.");
+        answer = await CallAsync(ClusterTime.Route, null, cancellationToken);
+        if (answer.Status != HttpStatusCode.NotFound) Parse(answer, Time.Read);
+    }
+
+    /// <summary>False if all keys that the nodes count are deleted, expired, the cluster's own records, or ignored.</summary>
+    public async Task<bool> MayHaveValuesAsync(Func<string, bool> ignoresBucket, CancellationToken cancellationToken)
+    {
+        await using var cluster = new Cluster(door);
+        try
+        {
+            await foreach (var bucket in cluster.Client.ListBucketsAsync(cancellationToken))
+            {
+                var keys = cluster.Client.ListKeysAsync(bucket, new KvListOptions { PageSize = 1 }, cancellationToken);
+                if (!ignoresBucket(bucket) && await keys.AnyAsync(cancellationToken)) return true;
+            }
+
+            return false;
+        }
+        catch (KvException)
+        {
+            // What cannot be listed may be data.
+            return true;
+        }
     }
 
     /// <summary>Sends records until they are stored.</summary>

@@ -27,7 +27,7 @@ internal static class RestoreCommand
         {
             Description = "Makes the bucket or prefix as it was: also undoes later writes and deletes, and deletes later keys.",
         };
-        var yes = new Option<bool>("--yes") { Description = "Replaces, or merges into a cluster or bucket that has data, without asking." };
+        var yes = new Option<bool>("--yes") { Description = "Replaces, or merges into other data. A script must say so; a terminal asks." };
         var command = new Command("restore", "Brings a backup, or one bucket of it, into a running cluster of any size.")
         {
             backups, at, bucket, prefix, name, replace, keys, yes,
@@ -39,18 +39,20 @@ internal static class RestoreCommand
             var selection = Select(parsed.GetValue(bucket), parsed.GetValue(prefix), parsed.GetValue(name));
             if (parsed.GetValue(replace)) CheckReplace(selection, parsed.GetValue(keys));
             var isPiped = paths is [StandardStreams.Dash];
-            var time = parsed.GetValue(at) is { } typed
-                ? PointTime.Parse(typed, TimeZoneInfo.Local, DateTimeOffset.UtcNow)
-                : (DateTimeOffset?)null;
+            var typed = parsed.GetValue(at);
             var repository = paths is [var path] && !isPiped && Repository.IsAt(path) ? new Repository(path) : null;
-            if (time is not null && repository is null) throw Misuse("--at needs a repository: a directory of 'kv backup --repository'.");
+            // A wrong text is refused before any request. Which day a time without a date means is for the cluster's clock to say.
+            if (typed is not null) PointTime.Parse(typed, LocalZone.Find(), DateTimeOffset.UtcNow);
+            if (typed is not null && repository is null) throw Misuse("--at needs a repository: a directory of 'kv backup --repository'.");
             if (isPiped && screen.IsInputTerminal) throw Misuse("Standard input is a terminal. Pipe a backup in, or name its file.");
             await using var progress = new RestoreProgress(error, screen.IsErrorTerminal, TimeProvider.System);
             var cluster = door.Read(parsed);
             using var client = new RestoreClient(cluster, progress.Fail);
+            if (typed is not null) await client.CheckAsync(cancellationToken);
+            var time = typed is null ? (DateTimeOffset?)null : PointTime.Parse(typed, LocalZone.Find(), client.Time.Now);
             await using var source = isPiped
                 ? new StreamSource(console?.Input ?? OpenInput(), "Standard input", selection)
-                : repository is null ? Find(paths, selection) : new RepositorySource(repository, time, selection);
+                : repository is null ? Find(paths, selection) : new RepositorySource(repository, time, client.Time, selection);
             if (parsed.GetValue(replace)) return await ReplaceAsync();
             var run = new RestoreRun(source, selection, client, progress) { WithAccessKeys = parsed.GetValue(keys) };
             if (await run.PrepareAsync(cancellationToken) is { } risk)
@@ -62,12 +64,11 @@ internal static class RestoreCommand
 
             return await run.RunAsync(output, cancellationToken);
 
-            // Scripts for earlier releases have no --yes, and go on. None of them has --as.
             async Task ConfirmMergeAsync()
             {
-                var agrees = await AskAsync("Merge them? This cannot be undone. [y/N] ");
-                if (agrees is null && selection.NewName is not null)
-                    throw Misuse("Nothing was restored. Choose another name, or add --yes.");
+                var agrees = await AskAsync("Restore anyway? This cannot be undone. [y/N] ");
+                var advice = selection.NewName is null ? "Check the cluster and the backup" : "Choose another name";
+                if (agrees is null) throw Misuse($"Nothing was restored. {advice}, or add --yes.");
                 if (agrees is false) throw new CommandException("Nothing was restored.");
             }
 

@@ -20,10 +20,14 @@ internal sealed class RestoreRun(RestoreSource source, RestoreSelection selectio
 
     private readonly Stopwatch _watch = Stopwatch.StartNew();
 
-    /// <summary>One moment decides for all records what has expired.</summary>
-    private readonly DateTimeOffset _now = DateTimeOffset.UtcNow;
     private readonly Lock _lock = new();
     private readonly HashSet<string> _said = [], _refused = [];
+
+    /// <summary>One moment of the cluster's time decides for all records what has expired.</summary>
+    private DateTimeOffset _now;
+
+    /// <summary>Null if none are to be left.</summary>
+    private RestoreMarks? _marks;
     private BackupContents _backup = null!;
     private List<BucketRecord> _buckets = [];
     private bool _hadKeys;
@@ -40,6 +44,7 @@ internal sealed class RestoreRun(RestoreSource source, RestoreSelection selectio
         progress.Begin(static () => Waiting);
         await client.CheckAsync(cancellationToken);
         _backup = await source.OpenAsync(progress, cancellationToken);
+        _now = client.Time.Now;
         var origin = IsOwnBackup ? "its own backup" : $"a backup of {RestoreClient.Describe(_backup.Cluster, _backup.Identity)}";
         progress.Say($"Restoring into {client.Description}, from {origin} taken at {_backup.Began:u}.");
         Say(source.Warnings.Concat(source.Gaps));
@@ -47,13 +52,16 @@ internal sealed class RestoreRun(RestoreSource source, RestoreSelection selectio
             Say([$"Buckets without their own properties had conflict '{former}', and have '{client.DefaultConflict}' in this cluster."]);
 
         progress.Begin(static () => Waiting);
-        _hadKeys = (await client.RunAsync(RestoreStep.Check, [], cancellationToken)).HasKeys;
+        var cluster = await client.RunAsync(RestoreStep.Check, [], cancellationToken);
+        _hadKeys = cluster.HasKeys;
         var isNameInUse = await CheckBucketsAsync(cancellationToken) && selection.NewName is not null;
+        var marks = new RestoreMarks(_backup.Identity, source.Editions, selection, WithAccessKeys);
+        if (cluster.Marks is not null && (!IsOwnBackup || selection.NewName is not null)) _marks = marks;
+        var merge = marks.AreAmong(cluster.Marks ?? []) ? null
+            : isNameInUse ? $"The bucket '{selection.NewName}' has keys already. The restore merges the backup's keys with them."
+            : await FindForeignDataAsync(marks, cluster.Marks, cancellationToken);
         _watch.Stop();
-        return isNameInUse ? $"The bucket '{selection.NewName}' has keys already. The restore merges the backup's keys with them."
-            : !_hadKeys || IsOwnBackup || (selection.NewName is not null && !WithAccessKeys) ? null
-            : $"Warning: {client.Description} has data, and the backup {(_backup.Identity is "" ? "may come" : "comes")} from another "
-                + "cluster. The restore merges the two.";
+        return (merge ?? source.Risk) is null ? null : $"{merge} {source.Risk}".Trim();
     }
 
     /// <summary>Returns the exit code: a failure if some data may be missing.</summary>
@@ -81,6 +89,17 @@ internal sealed class RestoreRun(RestoreSource source, RestoreSelection selectio
 
     private static IEnumerable<byte[]> Encode(IEnumerable<BucketRecord> buckets) =>
         buckets.Select(static each => each.ToObject()).Chunk(BucketsPerRequest).Select(static some => Encode(some));
+
+    /// <summary>A sentence if the restore would mix the data of two clusters. A copy under an unused name mixes nothing.</summary>
+    private async Task<string?> FindForeignDataAsync(RestoreMarks marks, string[]? known, CancellationToken cancellationToken)
+    {
+        if (!_hadKeys || IsOwnBackup || (selection.NewName is not null && !WithAccessKeys)) return null;
+        // A new cluster may be filled bucket by bucket.
+        if (!await client.MayHaveValuesAsync(bucket => marks.HaveBucket(known ?? [], bucket), cancellationToken)) return null;
+        var origin = _backup.Identity is "" ? "is too old to name its cluster, so it may come from another" : "comes from another cluster";
+        return $"Warning: {client.Description} has data, and the backup {origin}. The restore merges the two."
+            + (known is not null ? "" : " Until it is upgraded, this cluster cannot tell whether that is a rerun.");
+    }
 
     /// <summary>Finds the properties to set. Returns whether the cluster found keys in their way.</summary>
     private async Task<bool> CheckBucketsAsync(CancellationToken cancellationToken)
@@ -110,6 +129,7 @@ internal sealed class RestoreRun(RestoreSource source, RestoreSelection selectio
         // Not before the first key, so that a mistyped prefix creates no bucket.
         var properties = new Lazy<Task>(async () =>
         {
+            if (_marks is not null) await client.RunAsync(RestoreStep.Mark, _marks.Write(), cancellationToken);
             foreach (var body in Encode(_buckets)) await client.SendAsync(body, cancellationToken);
         });
         var options = new ParallelOptions { MaxDegreeOfParallelism = AtOnce, CancellationToken = cancellationToken };

@@ -23,6 +23,15 @@ internal abstract class RestoreSource : IAsyncDisposable
 
     public abstract IEnumerable<string> Warnings { get; }
 
+    /// <summary>
+    /// Names that tell this backup from others of its cluster, once it is open. A source that has a newer backup each time that the same
+    /// command runs has a lasting name too.
+    /// </summary>
+    public abstract IEnumerable<string> Editions { get; }
+
+    /// <summary>What the operator should agree to, whatever the cluster has; null if nothing.</summary>
+    public virtual string? Risk => null;
+
     /// <summary>How many different keys were read, if a key may come more than once.</summary>
     public virtual long? DistinctKeys => null;
 
@@ -44,6 +53,8 @@ internal abstract class LayeredSource(RestoreSelection selection) : RestoreSourc
 
     public override IEnumerable<string> Warnings => (Summary?.Warnings ?? []).Select(static warning => $"The backup says: {warning}")
         .Concat(Summary is { Gaps: [_, ..] } && !MayLackSelection() ? [$"The backup has gaps, but none in '{selection.Bucket}'."] : []);
+
+    public override IEnumerable<string> Editions => [$"{Header.Began:O}"];
 
     protected BackupHeader Header { get; set; } = null!;
 
@@ -79,6 +90,9 @@ internal sealed class StreamSource(Stream stream, string name, RestoreSelection 
 {
     private BackupReader? _pipe;
     private FileStream? _copy;
+
+    /// <summary>A pipe may come from <c>kv backup</c> itself.</summary>
+    public override IEnumerable<string> Editions => stream.CanSeek ? base.Editions : base.Editions.Append("pipe");
 
     public override IEnumerable<IAsyncEnumerable<RecordPiece>> ReadPasses(DateTimeOffset now) =>
         _pipe is null ? base.ReadPasses(now) : [ReadOnceAsync()];

@@ -75,7 +75,7 @@ public sealed class BackupTests : IDisposable
         var each = new[] { "node-1", "node-2", "node-3" };
         foreach (var node in each)
             Assert.Equal(0, await RunAsync("backup", Backup(node), "--data", Path.Combine(Backup("first"), node), "--port", PortOf(fewer)));
-        Assert.Equal(0, await RunAsync(["restore", .. each.Select(Backup), "--port", PortOf(fewer)]));
+        Assert.Equal(0, await RunAsync(["restore", .. each.Select(Backup), "--yes", "--port", PortOf(fewer)]));
         Assert.Equal(before, await TagsAsync(fewer));
 
         // A lost end that was padded looks like a write that was under way.
@@ -121,13 +121,26 @@ public sealed class BackupTests : IDisposable
     {
         await MakeStoreAsync("data/node-1");
         await using var up = await UpApplication.StartAsync(new UpSettings(1, 0, StoreSettings.Memory), CancellationToken.None);
-        string[] command = ["dotnet", typeof(KvCommandLine).Assembly.Location, "backup", Backup("b"), "--port", PortOf(up)];
-        var (code, _, error) = await new ChildProgram(command) { Directory = _old.Info.FullName }.RunAsync();
-        Assert.Contains("does not use the data in", error);
-        Assert.Equal((1, false), (code, Directory.Exists(Backup("b"))));
+        await PutAsync(up, "b/keys/k", "named");
+        Assert.Equal(0, await BackUpAsync("by-port", "", "--port", PortOf(up)));
+        Assert.Equal(0, await BackUpAsync("by-variable", up.Url));
+        foreach (var file in new[] { "by-port", "by-variable" }) Assert.Equal(0, await RunAsync("backup", Backup(file), "--verify"));
+        Assert.Equal(2, _output.ToString().Split(": 1 records of").Length - 1);
+        Assert.Equal(1, await BackUpAsync("b", $"http://127.0.0.1:{TestPorts.Free()}"));
+        Assert.Equal(2, await BackUpAsync("b", "ftp://wrong"));
+        Assert.False(Path.Exists(Backup("b")));
 
         Assert.Equal(0, await RunAsync("backup", Backup("b"), "--data", Path.Combine(_old.Info.FullName, "data"), "--port", PortOf(up)));
         Assert.Contains("No cluster that uses this data answers", _output.ToString());
+
+        async Task<int> BackUpAsync(string name, string variable, params string[] options)
+        {
+            string[] command = ["dotnet", typeof(KvCommandLine).Assembly.Location, "backup", Backup(name), .. options];
+            var job = new ChildProgram(command) { Directory = _old.Info.FullName };
+            job.Environment["KV_URL"] = variable;
+            var (code, _, _) = await job.RunAsync();
+            return code;
+        }
     }
 
     [Fact]

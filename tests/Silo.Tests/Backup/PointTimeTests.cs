@@ -40,4 +40,25 @@ public sealed class PointTimeTests
     [InlineData("2026-03-29 02:30", "Add an offset")]
     public void A_text_that_is_not_one_time_is_refused(string typed, string reason) =>
         Assert.Contains(reason, Assert.Throws<CommandException>(() => PointTime.Parse(typed, Berlin, Now)).Message);
+
+    [Theory]
+    [InlineData("Europe/Moscow", "2014-10-26 01:30", "2027-01-01T00:00Z")]
+    [InlineData("Europe/Dublin", "2026-10-25 01:30", "2027-01-01T00:00Z")]
+    [InlineData("Europe/Berlin", "02:30", "2026-10-25T01:10Z")]
+    public void Each_time_that_the_clocks_showed_twice_is_refused(string zone, string typed, string now) => Assert.Throws<CommandException>(
+        () => PointTime.Parse(typed, TimeZoneInfo.FindSystemTimeZoneById(zone), DateTimeOffset.Parse(now, CultureInfo.InvariantCulture)));
+
+    [Theory]
+    [InlineData("KST-9", 540)]
+    [InlineData("UTC+3", -180)]
+    [InlineData("IST-5:30", 330)]
+    [InlineData("<-03>3", -180)]
+    [InlineData("", 0)]
+    [InlineData("CET-1CEST,M3.5.0,M10.5.0/3", null)]
+    [InlineData("Europe/Berlim", null)]
+    [InlineData("Europe", null)]
+    [InlineData("KST", null)]
+    [InlineData("XXX-20", null)]
+    public void A_zone_without_a_file_is_a_fixed_offset_or_unknown(string variable, int? minutes) =>
+        Assert.Equal(minutes, (int?)LocalZone.Of(variable)?.GetUtcOffset(Now).TotalMinutes);
 }

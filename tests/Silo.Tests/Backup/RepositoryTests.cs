@@ -71,10 +71,10 @@ public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixt
         Assert.Equal(expected, await RestoredAsync("", ReadAllAsync, "Point 3 of"));
 
         Assert.Contains("Removed 0 points", await OfflineAsync("--prune 1h"));
-        Assert.Contains("Removed 2 points", await OfflineAsync("--prune 1ms"));
-        Assert.Equal(2, Directory.GetFiles(_path).Length);
+        Assert.Contains("Removed 1 points", await OfflineAsync("--prune 1ms"));
+        Assert.Equal(4, Directory.GetFiles(_path).Length);
         await AddAsync("an increment");
-        Assert.Matches(@"\n +3 .* full .*\n +4 .* changes ", await OfflineAsync("--list"));
+        Assert.Matches(@"\n +2 .* full .*\n +3 .* changes .*\n +4 .* changes ", await OfflineAsync("--list"));
         Assert.EndsWith("ok", (await OfflineAsync("--verify")).TrimEnd());
         Assert.Equal(expected, await RestoredAsync("", ReadAllAsync, "Point 4 of"));
 
@@ -123,6 +123,7 @@ public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixt
         await cluster.FillAsync("holes", "lww", "k");
         var (first, second) = (await AddAsync("a full backup"), await AddAsync("an increment"));
         await KvAsync(Up, $"backup {_path} --full");
+        await AddAsync("an increment");
         Array.ForEach(Directory.GetFiles(_path, "00000002-*"), File.Delete);
 
         Assert.Contains("between 1 and 3 are missing", await OfflineAsync("--verify", 1));
@@ -130,11 +131,11 @@ public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixt
         foreach (var at in (string[])[$" --at {first}", ""]) await KvAsync(Up, $"restore {_path}{at} --bucket holes");
 
         await using (var progress = new RestoreProgress(TextWriter.Null, isTerminal: false, TimeProvider.System))
-        await using (var restoring = new RepositorySource(new(_path), PointTime.Parse(first, TimeZoneInfo.Utc, default), new()))
+        await using (var restoring = new RepositorySource(new(_path), PointTime.Parse(first, null, default), new(), new()))
         {
             await restoring.OpenAsync(progress, default);
             Assert.Contains("A restore may be reading", await OfflineAsync("--prune 1ms", 1));
-            Assert.Equal(4, Directory.GetFiles(_path).Length);
+            Assert.Equal(6, Directory.GetFiles(_path, "0*").Length);
         }
 
         await OfflineAsync("--prune 1ms");

@@ -154,7 +154,7 @@ public sealed partial class RestoreRecoveryTests(RestoreCluster cluster) : IClas
         await KvAsync(source, $"restore {file} --bucket names --as sent --yes");
         await KvAsync(source, "replicate wait west");
         Assert.Equal(["1", "2"], await ReadAsync(target, "sent", "k", "own"));
-        Assert.Contains("which the link 'west' fills", await KvAsync(target, $"restore {file}", 1));
+        Assert.Contains("which the link 'west' fills", await KvAsync(target, $"restore {file} --yes", 1));
         Assert.Equal(["1"], await ReadAsync(target, "names", "k"));
     }
 
@@ -166,7 +166,7 @@ public sealed partial class RestoreRecoveryTests(RestoreCluster cluster) : IClas
         await using var up = await StartAsync(new UpSettings(5, 0, StoreSettings.Memory));
         var said = await RestoreAsync(nodes: 2, code: 1);
         Assert.Contains("no copy of these nodes: node-3, node-4, node-5", said);
-        Assert.Contains("key ranges are missing for n=3", said);
+        Assert.Contains("key ranges may lack acknowledged writes", said);
         Assert.DoesNotContain("missing", await RestoreAsync(nodes: 5, code: 0));
         await ReleasedDataTests.AssertKeysAsync(release, up);
 
@@ -178,6 +178,19 @@ public sealed partial class RestoreRecoveryTests(RestoreCluster cluster) : IClas
             await File.WriteAllTextAsync(Path.Combine(_data.Info.FullName, BackupManifest.FileName), manifest);
             return await KvAsync(up, $"restore {_data.Info.FullName}", code);
         }
+    }
+
+    [Fact]
+    public async Task The_directory_of_a_node_that_has_left_is_not_restored()
+    {
+        await using var old = await StartAsync(new UpSettings(4, 0, _data.Settings));
+        await old.SucceedAsync("PUT b/keys/k", "1");
+        var former = await cluster.BackUpAsync($"--data {Path.Combine(_data.Info.FullName, "node-4")}", old);
+        await KvAsync(old, "plan leave node-4 --now");
+        var members = await cluster.BackUpAsync($"--data {_data.Info.FullName}", old);
+
+        Assert.Contains("The copy of node-4 is left out", await KvAsync(old, $"restore {former} {members} --bucket b --as copy"));
+        Assert.Equal(["1"], await ReadAsync(old, "copy", "k"));
     }
 
     [GeneratedRegex("orleanskv_([0-9a-f]+)_[0-9a-f]+")]

@@ -122,24 +122,30 @@ public sealed class RestoreTests(RestoreCluster cluster) : IClassFixture<Restore
     }
 
     [Fact]
-    public async Task The_directory_of_one_node_names_the_others_and_fails_only_where_ranges_are_missing()
+    public async Task The_directory_of_one_node_names_the_others_and_fails_where_a_write_quorum_is_missing()
     {
         await cluster.FillAsync("thin", "single", Enumerable.Range(0, 30).Select(static i => $"k{i}"));
         await Up.SucceedAsync("PUT thick/keys/k?w=all", "1");
         var directory = await cluster.BackUpAsync($"--data {Path.Combine(cluster.Data, "node-1")}");
-        Assert.Matches("ranges are missing for n=1: 'thin'.*node-2, node-3", await KvAsync(Up, $"restore {directory} --bucket thin", 1));
-        Assert.Contains("no copy of these nodes: node-2, node-3", await KvAsync(Up, $"restore {directory} --bucket thick"));
+        Assert.Matches("acknowledged writes of 'thin'.*node-2, node-3", await KvAsync(Up, $"restore {directory} --bucket thin", 1));
+        Assert.Contains("(n=3, w=2)", await KvAsync(Up, $"restore {directory} --bucket thick", 1));
+        var second = await cluster.BackUpAsync($"--data {Path.Combine(cluster.Data, "node-2")}");
+        Assert.Contains("no copy of these nodes: node-3", await KvAsync(Up, $"restore {directory} {second} --bucket thick"));
+
+        var manifest = BackupManifest.Read(new(second));
+        (manifest with { Began = manifest.Began.AddDays(-2) }).Write(new(second));
+        Assert.Contains("more than a day apart", await KvAsync(Up, $"restore {directory} {second} --bucket thick", 2));
     }
 
     [Fact]
-    public async Task Another_cluster_with_data_is_named_and_a_terminal_is_asked_but_a_script_goes_on()
+    public async Task Another_cluster_with_data_is_named_and_a_terminal_is_asked_and_a_script_is_refused()
     {
         await Up.SucceedAsync("PUT first/keys/k", "1");
         await Up.SucceedAsync("PUT second/keys/k", "2");
         var file = await cluster.BackUpAsync();
         await using var other = await StartAsync(new UpSettings(1, 0, StoreSettings.Memory));
         Assert.DoesNotContain("[y/N]", await KvAsync(other, $"restore {file} --bucket first", typed: "n"));
-        await other.SucceedAsync("PUT own", Kinds["lww"]);
+        await other.SucceedAsync("PUT own/keys/k", "0");
         var identity = (await other.SucceedAsync("GET /v1/cluster")).Json["catalog"]!["identity"];
         Assert.Contains($"({identity}) at {other.Url} has data", await KvAsync(other, $"restore {file} --bucket second", 1, typed: "n"));
         Assert.Equal(["404"], await ReadAsync(other, "second", "k"));
@@ -150,8 +156,34 @@ public sealed class RestoreTests(RestoreCluster cluster) : IClassFixture<Restore
         var script = new ChildProgram(["dotnet", typeof(KvCommandLine).Assembly.Location, "restore", file, "--bucket", "second"]);
         script.Environment["KV_URL"] = other.Url;
         var (code, _, error) = await script.RunAsync();
-        Assert.Equal((0, true), (code, error.Contains("comes from another cluster")));
-        Assert.Equal(["2"], await ReadAsync(other, "second", "k"));
+        Assert.Equal((2, true), (code, error.Contains("comes from another cluster")));
+        Assert.Equal(["404"], await ReadAsync(other, "second", "k"));
+    }
+
+    [Theory]
+    [InlineData("--stream")]
+    [InlineData("--repository")]
+    [InlineData("--data")]
+    public async Task Only_the_first_merge_of_a_backup_into_other_data_needs_consent(string how)
+    {
+        foreach (var bucket in (string[])["merged", "apart"]) await cluster.FillAsync(bucket, "lww", "k");
+        how = how == "--data" ? $"--data {cluster.Data}" : how;
+        var (backup, later) = (await cluster.BackUpAsync(how), await cluster.BackUpAsync(how));
+        await using var other = await StartAsync(new UpSettings(1, 0, StoreSettings.Memory));
+        await other.SucceedAsync("PUT own/keys/k", "0");
+        await other.SucceedAsync("DELETE own/keys/k");
+        await KvAsync(other, $"restore {backup} --bucket merged");
+        await other.SucceedAsync("PUT own/keys/k", "0");
+
+        await KvAsync(other, $"restore {backup} --bucket merged --prefix k");
+        for (var run = 0; run < 2; run++) await KvAsync(other, $"restore {backup} --bucket apart --as copy");
+        foreach (var options in (string[])["", " --bucket apart", " --bucket apart --as other --access-keys"])
+            Assert.Contains("add --yes", await KvAsync(other, $"restore {backup}{options}", 2));
+        Assert.Equal(["404"], await ReadAsync(other, "apart", "k"));
+        await KvAsync(other, $"restore {backup} --bucket apart --yes");
+        await KvAsync(other, $"restore {backup} --bucket apart");
+        Assert.Equal(["1"], await ReadAsync(other, "apart", "k"));
+        if (how != "--repository") await KvAsync(other, $"restore {later} --bucket apart", 2);
     }
 
     private static Task ForAllKindsAsync(Func<string, Task> run) => Task.WhenAll(Kinds.Keys.Select(run));

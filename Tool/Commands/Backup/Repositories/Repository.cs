@@ -47,7 +47,7 @@ internal sealed partial class Repository(string path)
                 _stored[name] = read;
             try
             {
-                points.Add(_stored.GetValueOrDefault(name) ?? await ReadStreamAsync(name, cancellationToken));
+                points.Add(_stored.GetValueOrDefault(name) ?? await ReadStreamAsync(name, checksValues: true, cancellationToken));
             }
             catch (CommandException exception)
             {
@@ -81,21 +81,23 @@ internal sealed partial class Repository(string path)
         return missing;
     }
 
-    /// <summary>The streams of a point, from its full backup on.</summary>
+    /// <summary>The points whose streams a point needs, from its full backup on.</summary>
     /// <exception cref="CommandException">A file is missing.</exception>
-    public List<BackupLayer> LayersOf(StoredPoint point)
+    public List<StoredPoint> ChainOf(StoredPoint point)
     {
         if (FindMissing()[point.Id] is { } missing) throw new CommandException($"Point {point.Number} cannot be read: {missing}");
-        var (byId, layers) = (Points.ToLookup(static each => each.Id), new List<BackupLayer>());
-        for (var next = (Guid?)point.Id; next is { } id; next = byId[id].Last().Parent)
-        {
-            var file = FileOf(byId[id].Last().Name, StoredPoint.StreamExtension);
-            layers.Add(new(System.IO.Path.GetFileName(file), () => File.OpenRead(file)));
-        }
-
-        layers.Reverse();
-        return layers;
+        var (byId, chain) = (Points.ToLookup(static each => each.Id), new List<StoredPoint>());
+        for (var next = (Guid?)point.Id; next is { } id; next = chain[^1].Parent) chain.Add(byId[id].Last());
+        chain.Reverse();
+        return chain;
     }
+
+    /// <summary>The streams of <see cref="ChainOf"/>.</summary>
+    public List<BackupLayer> LayersOf(StoredPoint point) =>
+    [
+        .. ChainOf(point).Select(each => FileOf(each.Name, StoredPoint.StreamExtension))
+            .Select(static file => new BackupLayer(System.IO.Path.GetFileName(file), () => File.OpenRead(file))),
+    ];
 
     /// <summary>Reads every byte. Returns a sentence for each file that is missing or damaged.</summary>
     public async Task<List<string>> VerifyAsync(Action<StoredPoint> report, CancellationToken cancellationToken)
@@ -104,20 +106,31 @@ internal sealed partial class Repository(string path)
         foreach (var point in Points)
         {
             report(point);
-            try
-            {
-                if (!_stored.ContainsKey(point.Name))
-                    problems.Add($"{point.Name}{StoredPoint.Extension} is missing or damaged. The next backup writes it again.");
-                else if ((await ReadStreamAsync(point.Name, cancellationToken)).Checksum != point.Checksum)
-                    problems.Add($"{point.Name}{StoredPoint.StreamExtension} is another backup than the one that was stored.");
-            }
-            catch (CommandException exception)
-            {
-                problems.Add(exception.Message);
-            }
+            if (!_stored.ContainsKey(point.Name))
+                problems.Add($"{point.Name}{StoredPoint.Extension} is missing or damaged. The next backup writes it again.");
+            else if (await FindDamageAsync(point, checksValues: true, cancellationToken) is { } damage) problems.Add(damage);
         }
 
         return [.. problems.Distinct()];
+    }
+
+    /// <summary>Reads a point's own stream, and says what is wrong with it; null if nothing.</summary>
+    /// <remarks><paramref name="checksValues"/>: whether the records are decoded too. The frames' checksums cover every byte.</remarks>
+    public async Task<string?> FindDamageAsync(StoredPoint point, bool checksValues, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await ReadStreamAsync(point.Name, checksValues, cancellationToken)).Checksum == point.Checksum ? null
+                : $"{point.Name}{StoredPoint.StreamExtension} is another backup than the one that was stored.";
+        }
+        catch (CommandException exception)
+        {
+            return exception.Message;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            return $"{point.Name}{StoredPoint.StreamExtension} cannot be read: {exception.Message}";
+        }
     }
 
     /// <summary>Keeps other writers out, and tidies up after one that was killed.</summary>
@@ -152,14 +165,17 @@ internal sealed partial class Repository(string path)
     }
 
     /// <summary>
-    /// Removes the points that no time from <paramref name="since"/> on needs, and returns how many. The first one that stays becomes a
-    /// full backup. For the holder of the lock.
+    /// Removes the points that no time within <paramref name="age"/> before the last point needs, and returns how many. So only the
+    /// cluster's clock counts. The first point that stays becomes a full backup. For the holder of the lock.
     /// </summary>
     /// <exception cref="CommandException">That point cannot be read, or a restore reads the old ones. Nothing is removed then.</exception>
-    public async Task<int> PruneAsync(DateTimeOffset since, CancellationToken cancellationToken)
+    public async Task<int> PruneAsync(TimeSpan age, CancellationToken cancellationToken)
     {
+        if (Points is not [.., { Time: var now }]) return 0;
+        // A point from a moment when the cluster's clock was wrong neither takes younger ones with it, nor holds pruning up.
+        var aged = Points.Where(point => point.Time <= now).TakeWhile(point => now - point.Time >= age);
         // A point with gaps must not take the place of the last whole one.
-        if (Points.FindLast(point => point.Time <= since && point.IsComplete) is not { } first) return 0;
+        if (aged.LastOrDefault(static point => point.IsComplete) is not { } first) return 0;
         var old = NamesIn(Path).Distinct().Where(name => NumberOf(name) <= first.Number).OrderDescending(StringComparer.Ordinal).ToList();
         if (old is [_]) return 0;
         // This also verifies all that stays of the old points.
@@ -241,13 +257,14 @@ internal sealed partial class Repository(string path)
     }
 
     /// <exception cref="CommandException">The stream is missing or damaged.</exception>
-    private async Task<StoredPoint> ReadStreamAsync(string name, CancellationToken cancellationToken)
+    private async Task<StoredPoint> ReadStreamAsync(string name, bool checksValues, CancellationToken cancellationToken)
     {
         var file = new FileInfo(FileOf(name, StoredPoint.StreamExtension));
         await using var stream = file.Exists ? file.OpenRead() : throw new CommandException($"{file.Name} is missing.");
         var reader = await BackupReader.OpenAsync(stream, file.Name, cancellationToken);
-        var summary = await reader.VerifyAsync(static (_, _, _) => { }, cancellationToken);
-        var point = StoredPoint.Of(NumberOf(name), reader.Header, summary, stream.Length, reader.Checksum);
+        if (checksValues) await reader.VerifyAsync(static (_, _, _) => { }, cancellationToken);
+        else await reader.ReadAsync(cancellationToken).CountAsync(cancellationToken);
+        var point = StoredPoint.Of(NumberOf(name), reader.Header, reader.Summary, stream.Length, reader.Checksum);
         return point.Name == name ? point : throw new CommandException($"{file.Name} is another backup than its name says.");
     }
 

@@ -13,6 +13,7 @@ internal sealed class RepositoryCommand(Repository repository, TextWriter output
     /// <summary>Pruning rewrites a full backup. So one that follows prunes only so many times within the age.</summary>
     private const int PrunesPerAge = 10;
 
+    private readonly ChainCheck _chain = new(repository, progress);
     private bool _hasAdded;
 
     public bool AllowsGaps { get; init; }
@@ -44,6 +45,7 @@ internal sealed class RepositoryCommand(Repository repository, TextWriter output
         if (repository.Points is [var first, ..] points)
             await output.WriteLineAsync($"{repository.Path}: {points.Count} points, from {Show(first)} to {Show(points[^1])}");
         foreach (var problem in problems.Concat(gaps)) progress.Say(TerminalText.Lines($"kv: {problem}"));
+        if (problems.Count > 0) _chain.NoteDamage();
         await output.WriteLineAsync(problems.Count > 0 ? "DAMAGED" : gaps.Any() ? "INCOMPLETE" : "ok");
         return problems.Count > 0 || gaps.Any() ? ExitCode.Failed : ExitCode.Done;
     }
@@ -52,9 +54,8 @@ internal sealed class RepositoryCommand(Repository repository, TextWriter output
     {
         if (!Repository.IsAt(repository.Path)) throw NoRepository();
         using var writing = await repository.LockAsync(patience, cancellationToken);
-        var now = DateTimeOffset.UtcNow;
-        var removed = await repository.PruneAsync(age < now - DateTimeOffset.UnixEpoch ? now - age : default, cancellationToken);
-        await output.WriteLineAsync($"Removed {removed} points that no time in the last {TtlText.Of(age)} needs.");
+        var removed = await repository.PruneAsync(age, cancellationToken);
+        await output.WriteLineAsync($"Removed {removed} points that no time within {TtlText.Of(age)} before the last point needs.");
         return ExitCode.Done;
     }
 
@@ -66,8 +67,9 @@ internal sealed class RepositoryCommand(Repository repository, TextWriter output
         using var writing = await repository.LockAsync(patience, cancellationToken);
         var last = repository.Points.LastOrDefault();
         if (last is null || isFull) return await AddAsync(client, last, parent: null, cancellationToken);
-        var obstacle =
-            repository.FindMissing()[last.Id] ?? (last is { IsComplete: true, Moment: not null } ? null : "The last one has gaps.");
+        var obstacle = repository.FindMissing()[last.Id] ?? (last is { IsComplete: true, Moment: not null }
+            ? await _chain.FindDamageAsync(last, cancellationToken)
+            : "The last one has gaps.");
         try
         {
             if (obstacle is null) return await AddAsync(client, last, parent: last, cancellationToken);
@@ -123,7 +125,7 @@ internal sealed class RepositoryCommand(Repository repository, TextWriter output
         }
     }
 
-    private static string Show(StoredPoint point) => PointTime.Show(point.Time, TimeZoneInfo.Local);
+    private static string Show(StoredPoint point) => PointTime.Show(point.Time);
 
     private CommandException NoRepository() => new($"{repository.Path} is not a repository: it has no restore point.");
 

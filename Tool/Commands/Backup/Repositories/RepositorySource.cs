@@ -4,10 +4,16 @@ using OrleansKv.Silo.Data;
 namespace OrleansKv.Silo.Backup;
 
 /// <summary>A repository's last point up to a time; with null, its last point.</summary>
-internal sealed class RepositorySource(Repository repository, DateTimeOffset? at, RestoreSelection selection) : LayeredSource(selection)
+internal sealed class RepositorySource(Repository repository, DateTimeOffset? at, ClusterTime clock, RestoreSelection selection)
+    : LayeredSource(selection)
 {
+    /// <summary>As much as <see cref="ClusterTime"/> may be off.</summary>
+    private static readonly TimeSpan Slack = TimeSpan.FromSeconds(2);
+
     /// <summary>The full backup. While it is open, pruning removes none of the files.</summary>
     private Stream? _inUse;
+
+    public override IEnumerable<string> Editions => at is null ? base.Editions.Append("last point") : base.Editions;
 
     public override ValueTask DisposeAsync() => _inUse?.DisposeAsync() ?? default;
 
@@ -15,6 +21,13 @@ internal sealed class RepositorySource(Repository repository, DateTimeOffset? at
         RestoreProgress progress, CancellationToken cancellationToken)
     {
         await repository.LoadAsync(cancellationToken);
+        if (at > clock.Now + Slack && repository.Points.TrueForAll(point => point.Time < at))
+        {
+            throw new CommandException(
+                $"--at {Show(at.Value)} is in the future: the cluster's time is {Show(clock.Now)}. Check the date and the zone.",
+                ExitCode.WrongCommandLine);
+        }
+
         var point = repository.Points.FindLast(point => !(point.Time > at));
         // A point that cannot be read has no time, so it may be the one that is meant.
         var unreadable = repository.Unreadable;
@@ -29,6 +42,6 @@ internal sealed class RepositorySource(Repository repository, DateTimeOffset? at
         _inUse = layers[0].Open();
         return layers;
 
-        static string Show(DateTimeOffset time) => PointTime.Show(time, TimeZoneInfo.Local);
+        static string Show(DateTimeOffset time) => PointTime.Show(time);
     }
 }
