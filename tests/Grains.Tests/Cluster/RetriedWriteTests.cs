@@ -1,12 +1,11 @@
 using System.Text;
 using OrleansKv.Catalog;
-using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
 
-namespace OrleansKv.Semantics;
+namespace OrleansKv.Cluster;
 
 /// <summary>Idempotency keys outside linearizable buckets, on three real silos. Each request goes through the next one.</summary>
 public sealed partial class RetriedWriteTests(RetriedWriteTests.ThreeNodes nodes) : IClassFixture<RetriedWriteTests.ThreeNodes>

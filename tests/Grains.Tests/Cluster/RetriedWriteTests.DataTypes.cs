@@ -3,7 +3,7 @@ using OrleansKv.DataTypes;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
-namespace OrleansKv.Semantics;
+namespace OrleansKv.Cluster;
 
 public sealed partial class RetriedWriteTests
 {
