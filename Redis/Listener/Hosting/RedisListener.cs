@@ -27,9 +27,6 @@ internal sealed class RedisListener(
 {
     private const int SpareConnections = 1_000;
 
-    /// <summary>A node that stops runs its pipelines for so long. Then it refuses their rest, and at last reads no more.</summary>
-    private static readonly TimeSpan RunFor = TimeSpan.FromSeconds(4), ReadFor = TimeSpan.FromSeconds(8);
-
     private readonly IPEndPoint _endpoint = new(IPAddress.Parse(options.Address), options.Port);
     private readonly ILogger _logger = logs.CreateLogger<RedisListener>();
     private WebApplication? _host;
@@ -68,22 +65,25 @@ internal sealed class RedisListener(
 
     public override async Task StopAsync(CancellationToken cancellationToken)
     {
-        await DrainAsync(cancellationToken);
+        await DrainAsync(Sessions.Stall, cancellationToken);
         await base.StopAsync(cancellationToken);
     }
 
-    /// <summary>Closes the port. Answers the pipelines under way, unless the token is cancelled.</summary>
-    public async Task DrainAsync(CancellationToken cancellationToken)
+    /// <summary>
+    /// Closes the port, and answers the pipelines under way unless the token is cancelled. To end within the limit, it first refuses their
+    /// rest, and then reads no more.
+    /// </summary>
+    public async Task DrainAsync(TimeSpan limit, CancellationToken cancellationToken)
     {
         if (Interlocked.Exchange(ref _server, null) is not { } server) return;
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        patience.CancelAfter(Sessions.Stall);
+        patience.CancelAfter(limit);
         await using (patience.Token.Register(Abort))
         {
             var stopping = server.StopAsync(patience.Token);
             sessions.DrainAll();
-            await using var refusing = time.CreateTimer(_ => sessions.RefuseAll(), null, RunFor, Timeout.InfiniteTimeSpan);
-            await using var closing = time.CreateTimer(_ => sessions.CloseAll(), null, ReadFor, Timeout.InfiniteTimeSpan);
+            await using var refusing = time.CreateTimer(_ => sessions.RefuseAll(), null, limit * 0.4, Timeout.InfiniteTimeSpan);
+            await using var closing = time.CreateTimer(_ => sessions.CloseAll(), null, limit * 0.8, Timeout.InfiniteTimeSpan);
             await stopping;
         }
     }

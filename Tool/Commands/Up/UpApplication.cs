@@ -103,7 +103,7 @@ internal sealed class UpApplication(UpCluster cluster, WebApplication frontDoor,
 
     public async ValueTask DisposeAsync()
     {
-        using (var drain = new CancellationTokenSource(DrainTime)) await Cluster.StopRedisAsync(drain.Token);
+        await Cluster.StopRedisAsync(DrainTime);
         await frontDoor.DisposeAsync();
         using var patience = new CancellationTokenSource(HandOverTime);
         await Cluster.StopAsync(patience.Token);

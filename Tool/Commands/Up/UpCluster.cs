@@ -145,8 +145,8 @@ internal sealed partial class UpCluster : IAsyncDisposable
     public bool Has(string name) => _nodes.Any(node => node.Name == name);
 
     /// <summary>Stops the listeners in this process. Their last commands need the other nodes, so it goes before the stop.</summary>
-    public Task StopRedisAsync(CancellationToken cancellationToken) => Task.WhenAll(
-        _nodes.Select(node => (node.Running as LocalNode)?.Listener?.DrainAsync(cancellationToken) ?? Task.CompletedTask));
+    public Task StopRedisAsync(TimeSpan limit) => Task.WhenAll(
+        _nodes.Select(node => (node.Running as LocalNode)?.Listener?.DrainAsync(limit, CancellationToken.None) ?? Task.CompletedTask));
 
     public async Task StopAsync(CancellationToken cancellationToken)
     {

@@ -8,6 +8,8 @@ namespace OrleansKv.Redis;
 
 public sealed class HostingTests
 {
+    private const string RunOrRefused = "^(:|-UNAVAILABLE .* stopping.$|-BARRIER )";
+
     [Theory]
     [InlineData("Port", "65536")]
     [InlineData("BucketPrefix", "a/b")]
@@ -56,9 +58,21 @@ public sealed class HostingTests
         await client.ReadAsync();
         var replies = client.ReadToEndAsync();
         await cluster.DisposeAsync();
+        Assert.All((await replies).Split("\r\n")[..^1], static reply => Assert.Matches(RunOrRefused, reply));
+    }
+
+    [Fact, Trait("Part", "slow")]
+    public async Task A_stop_refuses_the_rest_of_a_long_pipeline_rather_than_cut_it()
+    {
+        await using var cluster = await RedisCluster.StartAsync(1);
+        using var client = await cluster.ConnectAsync();
+        await client.SendAsync(string.Concat(Enumerable.Repeat("INCR a\r\nWAIT 0 0\r\n", 20_000)));
+        await client.ReadAsync();
+        var replies = client.ReadToEndAsync();
+        await cluster.Up.Cluster.StopAsync(CancellationToken.None);
         var lines = (await replies).Split("\r\n")[..^1];
         Assert.Equal(39_999, lines.Length);
-        Assert.All(lines, static reply => Assert.Matches("^(:|-UNAVAILABLE .* stopping.$|-BARRIER )", reply));
+        Assert.All(lines, static reply => Assert.Matches(RunOrRefused, reply));
     }
 
     [Theory, Trait("Part", "slow")]
