@@ -31,7 +31,7 @@ internal static class KvCommandLine
         root.Subcommands.Add(StoreCommand.Create(output, error));
         root.Subcommands.Add(BackupCommand.Create(output, error, console ?? DataConsole.OfProcess()));
         root.Subcommands.Add(RestoreCommand.Create(output, error, console));
-        root.Subcommands.Add(PlanCommand.Create(output));
+        root.Subcommands.Add(PlanCommand.Create(output, console ?? DataConsole.OfProcess()));
         root.Subcommands.Add(CertsCommand.Create(output));
         root.Subcommands.Add(KubernetesCommand.Create(output, error));
         root.Subcommands.Add(HealthCommand.Create(error));

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using OrleansKv.Silo;
 using OrleansKv.Silo.Data;
+using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Data.Status;
 using OrleansKv.Silo.Plans;
 using OrleansKv.Silo.Up;
@@ -22,11 +23,11 @@ internal static partial class NodeCommand
         ("start", "Starts one more node, which `join` then makes a member."),
     ];
 
-    public static Command Create(TextWriter output)
+    public static Command Create(TextWriter output, DataConsole console)
     {
         var command = new Command(
             "node", "Adds, removes, replaces and drains nodes; see docs/operate/scaling.md. Also injects faults under `up`.");
-        var door = PlanCommand.AddSteps(command, "plan", output);
+        var door = PlanCommand.AddSteps(command, "plan", output, console);
         var name = new Argument<string>("NAME") { Description = "The node." };
         name.Validators.Add(static result =>
         {

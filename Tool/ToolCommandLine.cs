@@ -2,6 +2,7 @@ using OrleansKv.Client.Api.Health;
 using OrleansKv.Drill;
 using OrleansKv.Silo;
 using OrleansKv.Silo.Data;
+using OrleansKv.Silo.Data.Screen;
 
 namespace OrleansKv.Tool;
 
@@ -32,7 +33,7 @@ internal static class ToolCommandLine
         // The node program's own check is a container's probe, which must ask the process beside it whatever the variables say.
         root.Subcommands.Remove(root.Subcommands.Single(static command => command.Name == HealthCommand.Name));
         root.Subcommands.Add(HealthCommand.Create(error, ClusterUrl.OfVariable, AuthorityOption.OfVariable, ProxyOption.Create()));
-        root.Subcommands.Add(NodeCommand.Create(output));
+        root.Subcommands.Add(NodeCommand.Create(output, DataConsole.OfProcess()));
         root.Subcommands.Add(ClusterCommand.Create(output, error));
         root.Subcommands.Add(DrillCommand.Create(output, error));
         root.Subcommands.Add(CompletionCommand.Create(output));

@@ -26,7 +26,7 @@ internal static class PlanPaths
         ("/v1/cluster/plans/{id}/commit", Path((HttpMethod.Post, operations.Operation(
             "commitPlan",
             "Begins to carry a plan out.",
-            [Id()],
+            [Id(), InQuery("dead", Text("Required if the plan has a risk: exactly the nodes that it gives up, with commas between them."))],
             [(202, operations.Json("The plan.", "Plan"))],
             [.. Always, ProblemKind.PlanNotFound, ProblemKind.PlanRefused])))),
         ("/v1/cluster/recovery", Path(
@@ -68,7 +68,7 @@ internal static class PlanSchemas
     [
         ("RingChange", Change()),
         ("NewPlan", NewPlan(document)),
-        ("Plan", WithFewerCopies(Plan(document))),
+        ("Plan", WithRisk(WithFewerCopies(Plan(document)))),
         ("Plans", Object(
             ("ringVersion", Whole("The version of the ring.")),
             ("plans", Array(Reference("Plan", document))))),
@@ -79,12 +79,25 @@ internal static class PlanSchemas
             ("dead", Array(Text("A member that is given up."))),
             ("catalogVersion", Whole("The newest version that a survivor has.")),
             ("keyRanges", Whole("The number of key ranges.")),
-            ("buckets", Array(Object(
-                ("bucket", Nullable(Text("The bucket; null for all with the default properties."))),
-                ("lostRanges", Whole("Key ranges that have no intact home replica left.")),
-                ("staleRanges", Whole("Other key ranges that may lack acknowledged writes."))))),
+            ("buckets", BucketRisks()),
             ("plan", Nullable(Text("The id of the plan; null if nothing was changed."))))),
     ];
+
+    private static OpenApiSchema BucketRisks() => Array(Object(
+        ("bucket", Nullable(Text("The bucket; null for all with the default properties."))),
+        ("lostRanges", Whole("Key ranges that have no intact home replica left.")),
+        ("staleRanges", Whole("Other key ranges that may lack acknowledged writes."))));
+
+    /// <summary>Only a staged plan that may lose writes has it, and not in the list of plans.</summary>
+    private static OpenApiSchema WithRisk(OpenApiSchema plan)
+    {
+        plan.Properties!["risk"] = Object(
+            ("dead", Array(Text("A node that the plan gives up."))),
+            ("incomplete", Array(Text("A node that an earlier plan gave up, or that is refilled, and whose copies are not restored yet."))),
+            ("keyRanges", Whole("The number of key ranges.")),
+            ("buckets", BucketRisks()));
+        return plan;
+    }
 
     private static OpenApiSchema Change()
     {

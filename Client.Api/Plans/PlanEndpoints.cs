@@ -35,8 +35,15 @@ internal sealed class PlanEndpoints(ClusterGrains grains, JsonBody json, Problem
     /// <summary>A plan, and how far it is.</summary>
     public Task GetAsync(HttpContext context) => AskAsync(context, static (plans, id) => plans.GetAsync(id), StatusCodes.Status200OK);
 
-    /// <summary>Begins to carry a plan out.</summary>
-    public Task CommitAsync(HttpContext context) => AskAsync(context, static (plans, id) => plans.CommitAsync(id), StatusCodes.Status202Accepted);
+    /// <summary>Begins to carry a plan out. For one that may lose writes, the caller names the dead, as for a recovery.</summary>
+    public Task CommitAsync(HttpContext context)
+    {
+        var dead = RecoveryEndpoints.ReadDead(context);
+        return AskAsync(context, CommitAsync, StatusCodes.Status202Accepted);
+
+        ValueTask<RingPlanReply> CommitAsync(IPlanGrain plans, string id) =>
+            dead.IsEmpty ? plans.CommitAsync(id) : RecoveryEndpoints.RecoveryOf(plans).CommitAtRiskAsync(id, dead);
+    }
 
     /// <summary>Throws a plan away, or undoes what was done of it.</summary>
     public Task CancelAsync(HttpContext context) => AskAsync(context, static (plans, id) => plans.CancelAsync(id), StatusCodes.Status200OK);
@@ -160,12 +167,16 @@ internal sealed record PlanDocument(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<BucketCopies>? FewerCopies { get; init; }
 
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public PlanRisk? Risk { get; init; }
+
     public static PlanDocument Of(RingPlanView view) => new(
         view.Plan.Id, view.Plan.Status, [.. view.Plan.Changes.Select(ChangeDocument.Of)], view.Plan.CreatedAt, view.Plan.CommittedAt, view.Plan.EndedAt, view.Nodes,
         view.BalanceBefore, view.BalanceAfter, view.SpreadBefore, view.SpreadAfter, view.MovedReplicas, view.LeastReplicas, view.MovedBytes, view.ExpectedSeconds, view.LongestSeconds,
         view.SettledRanges, view.Moving)
     {
         FewerCopies = view.FewerCopies,
+        Risk = view.Risk,
     };
 }
 

@@ -13,14 +13,20 @@ internal sealed class RecoveryEndpoints(ClusterGrains grains, ProblemWriter prob
     public Task ShowAsync(HttpContext context) => AskAsync(context, [], StatusCodes.Status200OK);
 
     /// <summary>The caller names the dead, so that no node is given up which has failed since the caller looked.</summary>
-    public Task RecoverAsync(HttpContext context)
+    public Task RecoverAsync(HttpContext context) => ReadDead(context) is [_, ..] dead
+        ? AskAsync(context, dead, StatusCodes.Status202Accepted)
+        : throw new BadInputException("dead must name the absent members, with commas between them.");
+
+    /// <summary>The nodes that the caller gives up, whatever that may lose.</summary>
+    public static ImmutableArray<string> ReadDead(HttpContext context)
     {
         string[] dead = [];
         for (var reader = new QueryReader(context.Request.QueryString.Value); reader.Read(["dead"]);)
             dead = reader.DecodeValue().Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        if (dead.Length == 0) throw new BadInputException("dead must name the absent members, with commas between them.");
-        return AskAsync(context, [.. dead], StatusCodes.Status202Accepted);
+        return [.. dead];
     }
+
+    public static IRecoveryGrain RecoveryOf(IPlanGrain plans) => plans as IRecoveryGrain ?? plans.AsReference<IRecoveryGrain>();
 
     private async Task AskAsync(HttpContext context, ImmutableArray<string> dead, int status)
     {
@@ -34,7 +40,7 @@ internal sealed class RecoveryEndpoints(ClusterGrains grains, ProblemWriter prob
     {
         try
         {
-            return await (plans as IRecoveryGrain ?? plans.AsReference<IRecoveryGrain>()).RecoverAsync(dead);
+            return await RecoveryOf(plans).RecoverAsync(dead);
         }
         catch (TypeLoadException exception) when (exception.Message.Contains(nameof(IRecoveryGrain), StringComparison.Ordinal))
         {

@@ -38,7 +38,12 @@ public interface IPlanGrain : IGrainWithIntegerKey
 public sealed record RingPlanRequest(
     [property: Id(0)] RingPlanAction Action,
     [property: Id(1)] string? Id = null,
-    [property: Id(2)] ImmutableArray<RingChange> Changes = default);
+    [property: Id(2)] ImmutableArray<RingChange> Changes = default)
+{
+    /// <summary>With a commit, the nodes that the caller gives up even if that may lose writes.</summary>
+    [Id(3)]
+    internal ImmutableArray<string>? Dead { get; init; }
+}
 
 /// <summary>What can be done with a plan. The value is sent.</summary>
 [GenerateSerializer, Alias("kv.RingPlanAction")]
@@ -105,6 +110,10 @@ public sealed record RingPlanView(
     /// <summary>The buckets whose N is below the default; null if there are none.</summary>
     [Id(13)]
     internal ImmutableArray<BucketCopies>? FewerCopies { get; init; }
+
+    /// <summary>What a staged plan may lose; null for nothing.</summary>
+    [Id(14)]
+    internal PlanRisk? Risk { get; init; }
 }
 
 /// <summary>What a plan gives a node, and takes from it.</summary>

@@ -102,7 +102,7 @@ internal sealed partial class RingGrain(
             if (id is not null && agreement.State.FindPlan(id) is null) await CatchUpAsync();
             if (request.Action == RingPlanAction.Stage) id = await changes.StageAsync(request.Changes);
             else if (id is not null && agreement.State.FindPlan(id) is null) return new RingPlanReply($"There is no plan '{id}'.", true, agreement.State.Version, []);
-            if (request.Action == RingPlanAction.Commit) await changes.CommitAsync(id!);
+            if (request.Action == RingPlanAction.Commit) await changes.CommitAsync(id!, request.Dead);
             if (request.Action == RingPlanAction.Cancel) await changes.CancelAsync(id!);
             return new RingPlanReply(null, false, agreement.State.Version, await plans.OfAsync(id));
         }

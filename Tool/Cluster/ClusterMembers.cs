@@ -83,14 +83,17 @@ internal sealed class ClusterMembers(LocalCluster cluster, string name, TextWrit
         }
         // The others need some seconds to see that it has ended.
         await Programs.UntilAsync(async () => await AskAsync(settings.Port) is { Status: "down" }, ClusterProcess.StopSeconds);
-        await ChangeRingAsync("remove", settings, CancellationToken.None);
+        await ChangeRingAsync("remove", settings, CancellationToken.None, action => isConfirmed
+            ? Task.FromResult(true)
+            : throw new CommandException($"{name} was not removed: this would {action}. Add --yes if you mean it."));
     }
 
-    private Task ChangeRingAsync(string change, ClusterSettings settings, CancellationToken stopping)
+    private Task ChangeRingAsync(
+        string change, ClusterSettings settings, CancellationToken stopping, Func<string, Task<bool>>? consent = null)
     {
         var door = Door.OnPort(settings.Port) with { Key = _key };
         return door.UseAsync(
-            http => new PlanSession(new PlanClient(http), door, output).CarryOutAsync(new(change, name), stopping), stopping);
+            http => new PlanSession(new(http), door, output) { Consent = consent }.CarryOutAsync(new(change, name), stopping), stopping);
     }
 
     /// <summary>What a front door says of the node; null without an answer. A node that it does not know is a spare.</summary>

@@ -70,7 +70,9 @@ export function open(main, _, signal) {
           plan,
           changes(plan),
           gains(details.get(plan.id) ?? plan),
-          button(plan, 'Commit', commit, 'main'),
+          details.get(plan.id)?.risk
+            ? button(plan, 'Commit, and risk losing writes', commitAtRisk)
+            : button(plan, 'Commit', commit, 'main'),
           button(plan, 'Throw away', cancel),
         ),
       ),
@@ -106,6 +108,10 @@ export function open(main, _, signal) {
   }
 
   const commit = plan => run(() => ask(`v1/cluster/plans/${plan.id}/commit`, { method: 'POST' }));
+  const commitAtRisk = plan => {
+    const dead = encodeURIComponent(details.get(plan.id).risk.dead.join(','));
+    return run(() => ask(`v1/cluster/plans/${plan.id}/commit?dead=${dead}`, { method: 'POST' }));
+  };
   const cancel = plan => run(() => ask(`v1/cluster/plans/${plan.id}`, { method: 'DELETE' }));
   const button = (plan, text, work, kind) =>
     el('button', { type: 'button', class: kind, disabled: isBusy, onclick: () => work(plan) }, text);
@@ -144,6 +150,7 @@ const changes = plan => [
 
 /** What a staged plan is to do. */
 const gains = plan => [
+  plan.risk && el('p', { class: 'note watch' }, riskText(plan.risk)),
   facts({
     'Replicas that move': `${count(plan.movedReplicas)}, at least ${count(plan.leastReplicas)} had to`,
     'Data to copy': plan.expectedSeconds > 0 ? bytes(plan.movedBytes) : null,
@@ -162,6 +169,11 @@ const gains = plan => [
     plan.nodes.filter(node => node.gained + node.lost > 0),
   ),
 ];
+
+function riskText({ dead, buckets }) {
+  const names = buckets.map(each => each.bucket ?? 'buckets with the default properties').join(', ');
+  return `Giving up ${dead.join(', ')} may lose acknowledged writes for good, and bring older values back, in: ${names}.`;
+}
 
 function timeOf({ expectedSeconds, longestSeconds }) {
   if (expectedSeconds === 0) return null;

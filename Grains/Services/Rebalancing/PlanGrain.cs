@@ -20,5 +20,8 @@ internal sealed class PlanGrain(ILocalSiloDetails silo, ClusterCatalog catalog, 
 
     public ValueTask<RecoveryReply> RecoverAsync(ImmutableArray<string> dead) => new(catalog.InTurnAsync(() => recovery.RunAsync(dead)));
 
+    public ValueTask<RingPlanReply> CommitAtRiskAsync(string id, ImmutableArray<string> dead) =>
+        AskAsync(new RingPlanRequest(RingPlanAction.Commit, id) { Dead = dead });
+
     private ValueTask<RingPlanReply> AskAsync(RingPlanRequest request) => GrainFactory.GetGrain<IRingGrain>(silo.Name).PlanAsync(request);
 }

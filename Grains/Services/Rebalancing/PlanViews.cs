@@ -19,7 +19,8 @@ internal sealed class PlanViews(
         if (id is null)
             return [.. snapshot.State.Plans.Select(plan => Of(snapshot, plan, null) with { FewerCopies = IsOpen(plan) ? fewer : null })];
         if (snapshot.State.FindPlan(id) is not { } found) return [];
-        return [Of(snapshot, found, await SizesAsync(snapshot)) with { FewerCopies = fewer }];
+        var risk = found.Status == RingPlanStatus.Staged ? await changes.FindRiskAsync(found.Changes) : null;
+        return [Of(snapshot, found, await SizesAsync(snapshot)) with { FewerCopies = fewer, Risk = risk }];
 
         static bool IsOpen(RingPlan plan) => plan.Status is RingPlanStatus.Staged or RingPlanStatus.Committed;
     }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Handoff;
@@ -21,6 +22,9 @@ internal sealed class RingChanges(
 
     private readonly Random _random = new(random.Next());
     private Dictionary<long, TimeSpan> _known = [];
+
+    /// <summary>The dead node whose automatic removal was last found too risky.</summary>
+    private string? _spared;
 
     /// <summary>What the nodes reported last, while the ring changes.</summary>
     public Dictionary<string, MoveReport> Reports { get; private set; } = [];
@@ -44,12 +48,38 @@ internal sealed class RingChanges(
         return id;
     }
 
-    /// <summary>Begins to carry a plan out.</summary>
+    /// <summary>Begins to carry a plan out. One that may lose writes needs the names of the nodes that it gives up.</summary>
     /// <exception cref="RingChangeRefusedException">It cannot be.</exception>
-    public async Task CommitAsync(string id)
+    public async Task CommitAsync(string id, ImmutableArray<string>? dead = null)
     {
-        var candidates = await AskCandidatesAsync(agreement.State.FindPlan(id)?.Changes ?? []);
-        await agreement.ChangeAsync(present => RingPlanning.Commit(present, id, candidates, Now), Deadline);
+        var planned = agreement.State.FindPlan(id)?.Changes ?? [];
+        var (candidates, refilling) = (await AskCandidatesAsync(planned), await FindRefillingAsync(planned));
+        await agreement.ChangeAsync(Commit, Deadline);
+
+        // By the ring of each attempt, since another plan may have been committed meanwhile.
+        RingState Commit(RingSnapshot present)
+        {
+            var next = RingPlanning.Commit(present, id, candidates, Now);
+            if (present.State.FindPlan(id) is not { Status: RingPlanStatus.Staged } plan) return next;
+            var givenUp = RemovalRisks.GivenUpBy(plan.Changes);
+            if (dead?.ToHashSet().SetEquals(givenUp) == false)
+            {
+                throw new RingChangeRefusedException(
+                    $"Plan '{id}' gives up {(givenUp.IsEmpty ? "no node" : string.Join(", ", givenUp))}. Nothing was changed.");
+            }
+
+            if (dead is not null || RiskOf(plan.Changes, present, refilling) is not { } risk) return next;
+            throw new RingChangeRefusedException(
+                $"{RemovalRisks.Describe(risk)} Start the nodes again if you can. To take the risk, commit with "
+                + $"'kv node commit --yes', or with ?dead={string.Join(',', givenUp)}. Nothing was changed.");
+        }
+    }
+
+    /// <summary>What some changes may lose, if they were committed now.</summary>
+    public async Task<PlanRisk?> FindRiskAsync(ImmutableArray<RingChange> changes)
+    {
+        var refilling = await FindRefillingAsync(changes);
+        return RiskOf(changes, ring.Snapshot, refilling);
     }
 
     /// <summary>Commits the changes that can be made, in one decision. Null if none can, or the members have changed since.</summary>
@@ -103,6 +133,19 @@ internal sealed class RingChanges(
             present => ReferenceEquals(present, snapshot) ? RingProgress.Advance(present, reports, Now) : present.State, Deadline);
     }
 
+    private PlanRisk? RiskOf(ImmutableArray<RingChange> changes, RingSnapshot present, ISet<string> refilling) =>
+        RemovalRisks.Of(changes, present, peers.Catalog.State, peers.Options.DefaultBucket, refilling);
+
+    /// <summary>A node that is up and does not say counts too. One that is away does not: the plan waits for it.</summary>
+    private async Task<HashSet<string>> FindRefillingAsync(ImmutableArray<RingChange> changes)
+    {
+        if (!changes.Any(static change => change.GivesUp)) return [];
+        List<string> nodes = [.. ring.Snapshot.Nodes.Where(node => peers.StandingOf(node) < Standing.Away)];
+        var summaries = await peers.AskAllAsync(nodes, static (IAntiEntropyGrain node) => node.GetSummaryAsync(), AskTime);
+        return [.. nodes.Where(node =>
+            summaries.TryGetValue(node, out var summary) ? summary.Transfer?.Refilling == true : peers.IsReachable(node))];
+    }
+
     private string NewId() => $"plan-{_random.NextInt64(0, 1L << 40):x10}";
 
     /// <summary>Without a majority no node counts as down, so a plan would be refused for the wrong reason.</summary>
@@ -144,8 +187,15 @@ internal sealed class RingChanges(
         var snapshot = ring.Snapshot;
         if (handoff.RemoveAfter is not { } after || !peers.IsFirstMember) return;
         if (AutomaticRemoval.Choose(snapshot.State, members.Current, handoff, Now - after) is not { } dead || IsUp(dead)) return;
+        ImmutableArray<RingChange> removal = [new(RingChangeKind.Remove, dead, GivesUp: true)];
+        if (await FindRiskAsync(removal) is { } risk)
+        {
+            if (_spared != dead) logger.DeadNotRemoved(_spared = dead, RemovalRisks.Describe(risk));
+            return;
+        }
+
         logger.RemovingDead(dead, after);
-        await CommitAsync(await StageAsync([new RingChange(RingChangeKind.Remove, dead)]));
+        await CommitAsync(await StageAsync(removal));
     }
 
     private async Task<RingCandidates> AskCandidatesAsync(ImmutableArray<RingChange> changes)

@@ -81,13 +81,13 @@ internal sealed class RingRecovery(RingAgreement agreement, Peers peers, ILogger
         var survivors = ring.Nodes.Except(dead).ToImmutableArray();
         return new RecoveryView(
             catalog.Cluster, survivors, [.. survivors.Except(intact)], dead, catalog.Version, ring.KeyRanges,
-            RecoveryRules.Risks(ring, catalog, peers.Options.DefaultBucket, intact));
+            RemovalRisks.OfBuckets(ring, catalog, peers.Options.DefaultBucket, node => !intact.Contains(node), static _ => true));
     }
 
     private static string Names(IEnumerable<string> nodes) => string.Join(", ", nodes);
 }
 
-/// <summary>What a recovery decides, and what it may lose. Pure.</summary>
+/// <summary>What a recovery decides. Pure.</summary>
 internal static class RecoveryRules
 {
     /// <summary>Begins the name of a recovery's plan.</summary>
@@ -112,26 +112,5 @@ internal static class RecoveryRules
         var step = catalog is null ? null
             : new CatalogRecord(catalog.Cluster, catalog.Version, catalog.Version + SkippedVersions, CatalogChange.Write());
         return next.Place((placement, _) => placement with { Version = next.Version }) with { Catalog = step };
-    }
-
-    /// <summary>The risk for the buckets without properties, and for each other one.</summary>
-    public static ImmutableArray<BucketRisk> Risks(RingSnapshot ring, CatalogState catalog, BucketProperties defaults, ISet<string> intact)
-    {
-        var buckets = catalog.Buckets.Values.Select(each => (Name: (string?)each.Name, Properties: each.Properties ?? defaults));
-        return
-        [
-            .. from bucket in buckets.Prepend((Name: null, Properties: defaults))
-               group bucket.Name by (bucket.Properties.N, bucket.Properties.W) into alike
-               let risk = RiskOf(alike.Key.N, QuorumArithmetic.Resolve(alike.Key.W, alike.Key.N))
-               from name in alike
-               select risk with { Bucket = name },
-        ];
-
-        BucketRisk RiskOf(int n, int w)
-        {
-            var homes = Enumerable.Range(0, ring.KeyRanges).Select(range => ring.LayoutOf(range).ReadList.Take(n));
-            var kept = homes.Where(each => each.Any(intact.Contains)).ToList();
-            return new BucketRisk(null, ring.KeyRanges - kept.Count, kept.Count(each => each.Count(node => !intact.Contains(node)) >= w));
-        }
     }
 }

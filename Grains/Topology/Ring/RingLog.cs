@@ -26,6 +26,9 @@ internal static partial class RingLog
         "An operator has recovered the cluster: {Dead} are given up, and {Survivors} go on. Acknowledged writes may be lost")]
     public static partial void Recovered(this ILogger logger, string dead, string survivors);
 
+    [LoggerMessage(1464, LogLevel.Warning, "Node {Node} is not removed automatically. {Risk} Start it, or use 'kv node remove'")]
+    public static partial void DeadNotRemoved(this ILogger logger, string node, string risk);
+
     [LoggerMessage(1461, LogLevel.Information, "Plan {Plan} lets these nodes join, or gives them their real zones: {Nodes}")]
     public static partial void WishesGranted(this ILogger logger, string plan, string nodes);
 

@@ -18,16 +18,17 @@ internal sealed class PlanClient(HttpClient http)
         (await http.CallAsync(new(HttpMethod.Get, "v1/cluster/nodes"), token).ReadAsync(StatusJson.Default.NodeStates)).Nodes;
 
     /// <summary>Stages a plan and commits it. One that cannot be committed does not stay staged.</summary>
-    public async Task<Plan> BeginAsync(NewPlan plan, CancellationToken token)
+    /// <remarks><paramref name="commit"/>: how to commit it; by default without consent to a risk.</remarks>
+    public async Task<Plan> BeginAsync(NewPlan plan, CancellationToken token, Func<Plan, Task<Plan>>? commit = null)
     {
-        var id = (await StageAsync(plan, token)).Id;
+        var staged = await StageAsync(plan, token);
         try
         {
-            return await CommitAsync(id, token);
+            return await (commit?.Invoke(staged) ?? CommitAsync(staged.Id, token));
         }
         catch (CommandException)
         {
-            if ((await GetAsync(id, token)).Status == "staged") await CancelAsync(id, token);
+            if ((await GetAsync(staged.Id, token)).Status == "staged") await CancelAsync(staged.Id, token);
             throw;
         }
     }
@@ -38,6 +39,10 @@ internal sealed class PlanClient(HttpClient http)
     public Task<Plan> GetAsync(string id, CancellationToken token) => SendAsync(new(HttpMethod.Get, Of(id)), token);
 
     public Task<Plan> CommitAsync(string id, CancellationToken token) => SendAsync(new(HttpMethod.Post, $"{Of(id)}/commit"), token);
+
+    /// <summary>Commits a plan although it may lose writes.</summary>
+    public Task<Plan> CommitAsync(string id, PlanRisk risk, CancellationToken token) =>
+        SendAsync(new(HttpMethod.Post, $"{Of(id)}/commit?dead={Uri.EscapeDataString(string.Join(',', risk.Dead))}"), token);
 
     /// <summary>Throws a plan away, or undoes it.</summary>
     public Task<Plan> CancelAsync(string id, CancellationToken token) => SendAsync(new(HttpMethod.Delete, Of(id)), token);
@@ -73,6 +78,9 @@ internal sealed record Plan(
 
     /// <summary>The buckets whose N is below the default; null if there are none.</summary>
     public ImmutableArray<Coordination.BucketCopies>? FewerCopies { get; init; }
+
+    /// <summary>What it may lose while it is staged; null for nothing.</summary>
+    public PlanRisk? Risk { get; init; }
 }
 
 /// <summary>A key range that moves, as the API shows it.</summary>

@@ -1,4 +1,5 @@
 using OrleansKv.Silo.Data;
+using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Data.Status;
 
 namespace OrleansKv.Silo.Plans;
@@ -6,16 +7,16 @@ namespace OrleansKv.Silo.Plans;
 /// <summary><c>plan</c>, which the tool has as <c>kv node</c>: makes, shows, commits and cancels plans of changes of the ring, over the cluster's API.</summary>
 internal static class PlanCommand
 {
-    public static Command Create(TextWriter output)
+    public static Command Create(TextWriter output, DataConsole console)
     {
         var command = new Command("plan", "Changes the ring of a running cluster.");
-        AddSteps(command, "show", output);
+        AddSteps(command, "show", output, console);
         return command;
     }
 
     /// <summary>Gives a command all steps of a change, and returns the options that name the front door.</summary>
     /// <remarks><paramref name="show"/>: the name of the step that shows a plan.</remarks>
-    public static DoorOptions AddSteps(Command command, string show, TextWriter output)
+    public static DoorOptions AddSteps(Command command, string show, TextWriter output, DataConsole console)
     {
         var door = DoorOptions.OfMachine(command);
         var node = new Argument<string>("NAME") { Description = "The node." };
@@ -25,17 +26,21 @@ internal static class PlanCommand
         var newWeight = new Argument<int>("W") { Description = "Its new weight." };
         var size = new Argument<int>("SIZE") { Description = "The number of members." };
         var now = new Option<bool>("--now") { Description = "Carries the change out at once, and returns when that is done." };
+        var yes = new Option<bool>("--yes") { Description = "Gives up dead nodes without asking, even if that may lose writes." };
         var id = Symbols.Optional("ID", "The plan; the newest that fits when left out.");
 
         AddChange("join", "Plans to add a node.", [node, weight, zone], parsed => new NodeChange("join", parsed.GetValue(node)!) { Weight = parsed.GetValue(weight), Zone = parsed.GetValue(zone) });
         AddChange("leave", "Plans to decommission a running node.", [node], parsed => new NodeChange("leave", parsed.GetValue(node)!));
-        AddChange("remove", "Plans to remove a dead node for good.", [node], parsed => new NodeChange("remove", parsed.GetValue(node)!));
-        AddChange("replace", "Plans to replace a node.", [node, by], parsed => new NodeChange("replace", parsed.GetValue(node)!) { By = parsed.GetValue(by) });
+        AddChange("remove", "Plans to remove a dead node for good.", [node, yes],
+            parsed => new NodeChange("remove", parsed.GetValue(node)!));
+        AddChange("replace", "Plans to replace a node.", [node, by, yes],
+            parsed => new NodeChange("replace", parsed.GetValue(node)!) { By = parsed.GetValue(by) });
         AddChange("weight", "Plans to change a node's share of the data.", [node, newWeight], parsed => new NodeChange("weight", parsed.GetValue(node)!) { Weight = parsed.GetValue(newWeight) });
         Add("resize", "Lets the nodes with the highest numbers leave, or running ones join, until there are SIZE members. Waits for that.",
             [size], (parsed, session, token) => session.ResizeAsync(parsed.GetValue(size), token));
         Add(show, "Shows a plan.", [id], (parsed, session, cancellation) => session.ShowAsync(parsed.GetValue(id), cancellation));
-        Add("commit", "Begins to carry a plan out.", [id], (parsed, session, cancellation) => session.CommitAsync(parsed.GetValue(id), cancellation));
+        Add("commit", "Begins to carry a plan out.", [id, yes],
+            (parsed, session, cancellation) => session.CommitAsync(parsed.GetValue(id), cancellation));
         Add("cancel", "Discards a plan, or undoes an unfinished one.", [id], (parsed, session, cancellation) => session.CancelAsync(parsed.GetValue(id), cancellation));
         Add("status", "Shows the progress of plans.", [], (_, session, cancellation) => session.StatusAsync(cancellation));
         return door;
@@ -49,7 +54,10 @@ internal static class PlanCommand
             step.SetAction((parsed, token) =>
             {
                 var at = door.Read(parsed);
-                return at.UseAsync(http => run(parsed, new PlanSession(new PlanClient(http), at, output), token), token);
+                return at.UseAsync(
+                    http => run(parsed, new PlanSession(new PlanClient(http), at, output) { Consent = ConsentAsync }, token), token);
+
+                async Task<bool> ConsentAsync(string action) => parsed.GetValue(yes) || await console.ConfirmAsync(action, token);
             });
             command.Subcommands.Add(step);
         }
@@ -64,6 +72,9 @@ internal sealed class PlanSession(PlanClient client, Door door, TextWriter outpu
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
     private const int LooksToSay = 5;
     private const int LooksForNewNodes = 10;
+
+    /// <summary>Asks whether to do what may lose writes. Without it, the cluster refuses such a plan.</summary>
+    public Func<string, Task<bool>>? Consent { get; init; }
 
     /// <summary>Makes a plan with a change and those of the newest staged plan, whose place it takes; one that was made for an earlier ring is left alone, it cannot be committed any more.</summary>
     /// <exception cref="CommandException">It was refused: what was staged before is still there.</exception>
@@ -86,7 +97,8 @@ internal sealed class PlanSession(PlanClient client, Door door, TextWriter outpu
     {
         var plan = (await client.ListAsync(cancellationToken)).Plans
             .LastOrDefault(plan => plan.Status == Committed && plan.Changes.Any(known => known.Node == change.Node));
-        if (plan?.Changes.Contains(change) != true) plan = await client.BeginAsync(new NewPlan([change]), cancellationToken);
+        if (plan?.Changes.Contains(change) != true)
+            plan = await client.BeginAsync(new NewPlan([change]), cancellationToken, staged => CommitAsync(staged, cancellationToken));
         await FollowAsync(plan, $"{change}", cancellationToken);
     }
 
@@ -142,7 +154,8 @@ internal sealed class PlanSession(PlanClient client, Door door, TextWriter outpu
     /// <exception cref="CommandException">It was refused.</exception>
     public async Task CommitAsync(string? id, CancellationToken cancellationToken)
     {
-        var plan = await client.CommitAsync(id ?? await NewestAsync([Staged], "There is no staged plan.", cancellationToken), cancellationToken);
+        id ??= await NewestAsync([Staged], "There is no staged plan.", cancellationToken);
+        var plan = await CommitAsync(await client.GetAsync(id, cancellationToken), cancellationToken);
         await output.WriteLineAsync($"{plan.Id} is {plan.Status}: '{Command("status")}' shows how far it is.");
     }
 
@@ -158,6 +171,15 @@ internal sealed class PlanSession(PlanClient client, Door door, TextWriter outpu
 
     /// <summary>Shows what is under way.</summary>
     public async Task StatusAsync(CancellationToken cancellationToken) => await PlanText.WriteStatusAsync(await client.ListAsync(cancellationToken), output);
+
+    private async Task<Plan> CommitAsync(Plan plan, CancellationToken token)
+    {
+        if (plan.Risk is not { } risk || Consent is null) return await client.CommitAsync(plan.Id, token);
+        foreach (var line in RiskText.LinesOf(risk)) await output.WriteLineAsync(line);
+        return await Consent($"give up {RiskText.Names(risk.Dead)}, which may lose acknowledged writes")
+            ? await client.CommitAsync(plan.Id, risk, token)
+            : throw new CommandException("Nothing was changed.");
+    }
 
     private string Command(string step) => $"{TypedCommand.Plans} {step}{door.Arguments}";
 

@@ -24,6 +24,7 @@ internal static class PlanText
         }
 
         foreach (var line in FewerCopiesText.LinesOf(plan.FewerCopies)) await output.WriteLineAsync($"  {line}");
+        foreach (var line in RiskText.LinesOf(plan.Risk)) await output.WriteLineAsync($"  {line}");
         if (plan.Status != "staged") await WriteRangesAsync(plan, output);
     }
 

@@ -2,6 +2,7 @@ using OrleansKv.Client.Api;
 using OrleansKv.Ring;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Data.Screen;
+using static OrleansKv.Silo.Plans.RiskText;
 
 namespace OrleansKv.Silo.Plans;
 
@@ -44,15 +45,8 @@ internal static class RecoverCommand
         yield return $"survivors: {Names(view.Survivors)}";
         if (!view.Refilling.IsEmpty) yield return $"           the store is new, damaged or copied on {Names(view.Refilling)}";
         yield return $"given up:  {Names(view.Dead)}. They can never return, and stop if they reach a survivor.";
-        yield return $"What may be lost, of {view.KeyRanges} key ranges:";
-        var width = view.Buckets.Max(static each => NameOf(each).Length);
-        yield return $"  {"bucket".PadRight(width)}  all keys  recent writes";
-        foreach (var each in view.Buckets) yield return $"  {NameOf(each).PadRight(width)}  {each.LostRanges,8}  {each.StaleRanges,13}";
+        foreach (var line in TableOf(view.KeyRanges, view.Buckets)) yield return line;
         yield return "  Writes that only fallbacks took, or that asked for a lower w. A transaction may be left in part.";
         yield return $"  Changes of buckets, access keys and links after version {view.CatalogVersion} of the catalog.";
-
-        static string NameOf(BucketRisk risk) => risk.Bucket ?? "(default properties)";
     }
-
-    private static string Names(IEnumerable<string> nodes) => TerminalText.OneLine(string.Join(", ", nodes));
 }

@@ -45,6 +45,9 @@ public sealed partial class FakeCluster : IPlanGrain, IRecoveryGrain
             : new(null, new("c", ["n1"], [], [DeadMember], 7, 8, [new(null, 0, 8), new("b", 4, 0)], dead.IsEmpty ? null : "recovery-1"));
     }
 
+    ValueTask<RingPlanReply> IRecoveryGrain.CommitAtRiskAsync(string id, ImmutableArray<string> dead) =>
+        StepAsync($"give up {string.Join(' ', dead)} in", id, RingPlanStatus.Committed);
+
     private async ValueTask<RingPlanReply> StepAsync(string step, string id, RingPlanStatus status)
     {
         if (Fault is not null)

@@ -145,6 +145,13 @@ public sealed class PlanTests : ApiTest
     }
 
     [Fact]
+    public async Task A_commit_passes_on_the_nodes_that_its_caller_gives_up()
+    {
+        Assert.Equal(HttpStatusCode.Accepted, (await SendAsync(HttpMethod.Post, $"{Target}/plan-1/commit?dead=n2,n5")).StatusCode);
+        Assert.Equal(["give up n2 n5 in plan-1"], Cluster.PlanSteps);
+    }
+
+    [Fact]
     public async Task A_plan_is_shown_and_cancelled()
     {
         Assert.Equal("done", (await JsonAsync(await GetAsync($"{Target}/plan-1"))).GetProperty("status").GetString());

@@ -157,7 +157,9 @@ internal sealed class SimulatedWorld
             await by.Process!.Run(async () =>
             {
                 var plans = by.Plans;
-                if ((await plans.StageAsync([new RingChange(RingChangeKind.Remove, dead)])).Plans is [var staged]) await plans.CommitAsync(staged.Plan.Id);
+                if ((await plans.StageAsync([new RingChange(RingChangeKind.Remove, dead)])).Plans is not [var staged]) return;
+                // Buckets with W = 1 put every removal at risk.
+                await plans.AsReference<IRecoveryGrain>().CommitAtRiskAsync(staged.Plan.Id, [dead]);
             });
         }
         catch (TimeoutException)

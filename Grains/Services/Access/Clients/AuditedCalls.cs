@@ -80,6 +80,8 @@ internal sealed class AuditedCalls(IAuditTrail trail, TimeProvider time)
                 $"stage the plan {(result as RingPlanReply)?.Plans.FirstOrDefault()?.Plan.Id}: "
                 + string.Join(", ", changes.Select(TextOf)),
             (nameof(IPlanGrain.CommitAsync), [string id]) => $"commit the plan {id}",
+            (nameof(IRecoveryGrain.CommitAtRiskAsync), [string id, ImmutableArray<string> { IsDefault: false } dead]) =>
+                $"commit the plan {id}, at the risk of giving up {string.Join(", ", dead)}",
             (nameof(IPlanGrain.CancelAsync), [string id]) => $"cancel the plan {id}",
             (nameof(IRecoveryGrain.RecoverAsync), [ImmutableArray<string> { IsDefaultOrEmpty: false } dead]) =>
                 $"recover without {string.Join(", ", dead)}",

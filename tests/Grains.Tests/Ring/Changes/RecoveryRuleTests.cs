@@ -16,8 +16,8 @@ public sealed class RecoveryRuleTests
             Buckets = [new("all", Defaults with { W = new(QuorumKind.All, 0) }), new("single", Defaults with { N = 1 })],
         });
         BucketRisk[] expected = [new(null, 0, 128), new("all", 0, 0), new("single", 128 - Three.Ring.HomeReplicaCount("a", 1), 0)];
-        Assert.Equal(expected, RecoveryRules.Risks(Three, catalog, Defaults, new HashSet<string> { "a" }));
-        Assert.Equal(new BucketRisk(null, 0, 0), RecoveryRules.Risks(Three, catalog, Defaults, new HashSet<string> { "a", "b" })[0]);
+        Assert.Equal(expected, RemovalRisks.OfBuckets(Three, catalog, Defaults, static node => node != "a", static _ => true));
+        Assert.Equal(new(null, 0, 0), RemovalRisks.OfBuckets(Three, catalog, Defaults, static node => node == "c", static _ => true)[0]);
     }
 
     [Fact]
