@@ -91,6 +91,7 @@ internal static class ReplicationPaths
             ("key", Text("An access key of the target. It is never shown again.")),
             ("ca", Text("The certificate authority to trust, in PEM.")),
             ("overwrite", Truth("Whether to discard, this once, what only the target has in linearizable buckets.")),
+            ("allowRevive", Truth("Whether to link clusters that parted long ago, although deleted values may return.")),
             ("allowHttp", Truth("Whether plain HTTP may go to other machines.")));
         if (isNew) schema.Properties!["name"] = Text("The link's name.");
         schema.Required = isNew ? new HashSet<string> { "name", "to", "buckets" } : null;

@@ -61,8 +61,10 @@ internal sealed class ReplicationEndpoints(ClusterGrains grains, RestoreEndpoint
         "ca" => link with { Target = link.Target with { Authority = TextOf(field) } },
         "allowHttp" => link with { Target = link.Target with { AllowsHttp = TruthOf(field) } },
         "overwrite" => link with { Overwrites = TruthOf(field) },
+        "allowRevive" => link with { AllowsRevive = TruthOf(field) },
         _ => throw new BadInputException(
-            $"The field '{field.Name}' is not known; known are: to, buckets, key, ca, allowHttp, overwrite, and name for a new link."),
+            $"The field '{field.Name}' is not known; known are: to, buckets, key, ca, allowHttp, allowRevive, overwrite, "
+            + "and name for a new link."),
     };
 
     private static LinkRequest WithCheck(LinkRequest check, JsonProperty field) => field.Name switch

@@ -22,4 +22,9 @@ internal sealed record MarkNote(
     [property: Id(0)] string From,
     [property: Id(1)] StoreMark? Own,
     [property: Id(2)] StoreMark? Yours,
-    [property: Id(3)] StoreMark? Checked);
+    [property: Id(3)] StoreMark? Checked)
+{
+    /// <summary>The latest horizon that the sender knows; null before the first.</summary>
+    [Id(4)]
+    public Reaping.ReapHorizon? Horizon { get; init; }
+}

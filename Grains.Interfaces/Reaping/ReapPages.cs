@@ -14,6 +14,10 @@ internal interface IReapPageGrain : IGrainWithStringKey
     /// <summary>Removes the keys that are unchanged. Returns the hashes of those that are gone and were not copied meanwhile.</summary>
     [Alias("Remove"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
     ValueTask<ImmutableArray<ulong>> RemoveAsync(PageRemoval removal);
+
+    /// <summary>Tells a node that is behind a horizon what the replica holds of that node's keys.</summary>
+    [Alias("Recall"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
+    ValueTask<RecallReply> RecallAsync(long ringVersion, ReapHorizon horizon, ImmutableArray<KeyDigest> keys);
 }
 
 /// <summary>What a replica holds of a page.</summary>

@@ -24,7 +24,20 @@ internal sealed record ReapSurvey(
     [property: Id(1)] DateTimeOffset? Time,
     [property: Id(2)] bool IsMemoryShort,
     [property: Id(3)] bool IsRestoring,
-    [property: Id(4)] ImmutableArray<ReapHolder> Holders);
+    [property: Id(4)] ImmutableArray<ReapHolder> Holders)
+{
+    /// <summary>The highest promise of a node.</summary>
+    [Id(5)]
+    public long Promised { get; init; }
+
+    /// <summary>Whether some node wants a new horizon.</summary>
+    [Id(6)]
+    public bool WantsHorizon { get; init; }
+
+    /// <summary>Whether all nodes have stored a new horizon after their answers.</summary>
+    [Id(7)]
+    public bool HasHorizon { get; init; }
+}
 
 /// <summary>A node that holds something of a range.</summary>
 [GenerateSerializer, Immutable, Alias("kv.ReapHolder")]

@@ -48,6 +48,14 @@ public sealed record ReapStatus(
 
     [Id(8)]
     internal bool IsRestoring { get; init; }
+
+    /// <summary>The highest number of a <see cref="ReapHorizon"/> that the node has promised.</summary>
+    [Id(9)]
+    internal long Promised { get; init; }
+
+    /// <summary>Whether the node is about to remove something, which takes a new horizon.</summary>
+    [Id(10)]
+    internal bool WantsHorizon { get; init; }
 }
 
 /// <summary>A vnode's part in forgetting keys that were deleted or have expired. Key: <c>range@node</c>, see <see cref="KeyRangeId"/>.</summary>

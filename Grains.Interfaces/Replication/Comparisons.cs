@@ -49,6 +49,14 @@ internal sealed record TargetReport([property: Id(0)] string History, [property:
     /// <summary>The digests that were asked for; null if they have the source's sum.</summary>
     [Id(7)]
     public DigestPage? Digests { get; init; }
+
+    /// <summary>In the answer to a check: how far the target's former link to the source had come, if that is too long ago.</summary>
+    [Id(8)]
+    public DateTimeOffset? PartedAt { get; init; }
+
+    /// <summary>In the answer to a check: when the target last emptied the bucket, as far as it remembers.</summary>
+    [Id(9)]
+    public DateTimeOffset? EmptiedAt { get; init; }
 }
 
 /// <summary>A stored key, in a form that is the same in every cluster.</summary>

@@ -53,6 +53,10 @@ internal sealed record LinkRequest([property: Id(0)] LinkAction Action, [propert
 
     [Id(6)]
     public string? After { get; init; }
+
+    /// <summary>Clusters that parted long ago may be linked, although that can bring deleted values back.</summary>
+    [Id(7)]
+    public bool AllowsRevive { get; init; }
 }
 
 /// <summary>The state after a request, or why it failed.</summary>

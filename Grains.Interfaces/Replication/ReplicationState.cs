@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using OrleansKv.Access;
 using OrleansKv.Replicas;
 
@@ -210,4 +211,14 @@ internal sealed record BucketCopy([property: Id(0)] string Bucket, [property: Id
     /// <summary>Changes when revisions are overwritten. To the next cluster of a chain, that is another history.</summary>
     [Id(9)]
     public string? Branch { get; init; }
+
+    /// <summary>The bucket's last link from here that has ended, until the two clusters are linked again.</summary>
+    [Id(10), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Parting? Parted { get; init; }
 }
+
+/// <summary>The end of a link.</summary>
+/// <param name="History">The <see cref="TargetReport.History"/> of its target.</param>
+/// <param name="At">The target had all earlier changes.</param>
+[GenerateSerializer, Immutable, Alias("kv.Parting")]
+internal sealed record Parting([property: Id(0)] string History, [property: Id(1)] DateTimeOffset At);

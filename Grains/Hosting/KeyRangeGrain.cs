@@ -32,6 +32,8 @@ public sealed partial class KeyRangeGrain(
     private ReplicaExchange _exchange = null!;
     private ReplicaHandOver _handOver = null!;
     private ReplicaReaping _reaping = null!;
+    private ReapedVersions _reapedVersions = null!;
+    private Membership.NodeMarks? _marks;
     private ReplicaListing _listing = null!;
     private ReplicaBackup _backup = null!;
 
@@ -46,7 +48,7 @@ public sealed partial class KeyRangeGrain(
         if (id.Range >= ring.Snapshot.KeyRanges)
             throw new InvalidOperationException($"The ring has {ring.Snapshot.KeyRanges} key ranges; there is no range {id.Range}.");
         var (range, buckets) = (await store.OpenRangeAsync(id.Range, cancellationToken), Get<BucketLookup>());
-        Indexes = new ReplicaIndexes(Get<NodeIndex>(), id.Range, range);
+        Indexes = new ReplicaIndexes(Get<NodeIndex>(), id.Range, range) { Completeness = completeness };
         var node = new ReplicaNode(store, failure, completeness, ring, clock, time, options, buckets.StateOf, Get<NodeMemory>())
         {
             Deletions = Get<Peers>().Deletions,
@@ -54,7 +56,8 @@ public sealed partial class KeyRangeGrain(
             Journal = services.GetService<NodeJournals>(),
             History = services.GetService<NodeHistory>(),
             Witness = services.GetService<IWitness>(),
-            Marks = services.GetService<Membership.NodeMarks>(),
+            Marks = _marks = services.GetService<Membership.NodeMarks>(),
+            Horizon = services.GetService<Membership.NodeHorizon>(),
         };
         var merging = new ReplicaMerging(
             Indexes, Get<DeletionJournal>().AwaitsSweep, Get<ValueMerges>(), Get<DataTypeOptions>(), time, logger);
@@ -72,6 +75,8 @@ public sealed partial class KeyRangeGrain(
         _reaping = new ReplicaReaping(_replica, Indexes, _check, acceptor, Get<DataTypeOptions>());
         _reapingByName = new ReapingByName(_replica, _check, _reaping, buckets.StateOf, time, logger);
         services.GetService<RangeReapers>()?[id.Range] = new RangeReaper(_replica, Indexes, _check, _reaping, Get<Peers>());
+        _reapedVersions = new(_replica, Indexes, _check, completeness, buckets, Get<Peers>(), Get<AntiEntropyOptions>().CallTimeout);
+        services.GetService<ReapedVersionsByRange>()?[id.Range] = _reapedVersions;
         _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, buckets, node.Deletions, logger);
         _backup = new ReplicaBackup(_replica, range, Indexes, completeness, Get<TransferPace>(), services.GetService<NodeHistory>());
         links.Add(id.Range, new RangeConsensus(acceptor, Indexes, Get<Peers>(), links, Get<AnswerPages>(), Get<ScriptThreads>()));
@@ -144,6 +149,12 @@ public sealed partial class KeyRangeGrain(
         _reaping.ConfirmAsync(ringVersion, keys);
 
     ValueTask<ImmutableArray<ulong>> IReapPageGrain.RemoveAsync(PageRemoval removal) => _reaping.RemoveAsync(removal);
+
+    ValueTask<RecallReply> IReapPageGrain.RecallAsync(long ringVersion, ReapHorizon horizon, ImmutableArray<KeyDigest> keys)
+    {
+        _marks?.Hear(horizon);
+        return _reapedVersions.RecallAsync(ringVersion, keys);
+    }
 
     /// <inheritdoc/>
     public ValueTask<HeldNames> ListKeysAsync(HeldNamesRequest request) => _listing.ListAsync(request, withCells: false);

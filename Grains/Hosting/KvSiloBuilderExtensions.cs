@@ -138,6 +138,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(options.Gossip);
         services.AddSingleton(options.Handoff);
         services.AddSingleton(options.Reaping).AddSingleton<RangeReapers>().AddSingleton<RestoreActivity>();
+        services.AddSingleton<NodeHorizon>().AddSingleton<ReapedVersionsByRange>().AddSingleton<OldStoreSweep>();
         services.AddSingleton<RestoredBuckets>().AddSingleton<RestoredAccess>().AddSingleton<CatchUp>();
         services.AddSingleton(provider => new HybridLogicalClock(provider.GetRequiredService<TimeProvider>(), options.Versioning.MaxClockDrift));
         services.TryAddSingleton<INodeStore>(static provider => new MemoryNodeStore(new Actor(
@@ -249,7 +250,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(options).AddSingleton<ReplicationTable>().AddSingleton<ReplicationJournal>().AddSingleton<ReplicationSync>();
         services.AddSingleton<LinkedBuckets>().AddSingleton<LinkRequests>().AddSingleton<LinkReceiver>().AddSingleton<RecordMerger>();
         services.AddSingleton<LinkViews>().AddSingleton<LinkChannel>().AddSingleton<LinkVerifier>().AddSingleton<LinkRepair>();
-        services.AddSingleton<BucketDigests>().AddSingleton<DigestAnswers>().AddSingleton<CopyCheck>();
+        services.AddSingleton<BucketDigests>().AddSingleton<DigestAnswers>().AddSingleton<CopyCheck>().AddSingleton<PartedClusters>();
         services.AddTransient<BucketSender>().LogSparingly<ReplicatorGrain>();
         services.TryAddSingleton<ILinkTransport, HttpLinkTransport>();
     }

@@ -54,6 +54,7 @@ internal sealed partial class Replica
         // A write in flight may have the same set and still fail. Only what was loaded is known to be durable.
         if (flight.BeginWrite(set))
         {
+            node.Horizon?.NoteRecord();
             var (isFollowed, isKept) = (node.Journal?.Follows(key.Bucket) == true, node.History?.IsKept == true);
             // Two exchanges may bring the same set at once.
             var isRepeat = cause == CommitCause.Exchange && ReferenceEquals(flight.Newest, set);

@@ -61,6 +61,7 @@ internal sealed partial class Replica(
         WriteReply? minted = null;
         try
         {
+            Reads.ThrowIfWithheld();
             var around = command.Conflict == ConflictPolicy.Merge ? await merging.LookAroundAsync(command, ReadNewestAsync) : default;
             var current = flight.Newest ?? await LoadAsync(command.Key, flight);
             // A node votes on linearizable keys before it hears of their bucket.
@@ -135,6 +136,7 @@ internal sealed partial class Replica(
         var flight = Enter(command.Key);
         try
         {
+            Reads.ThrowIfWithheld();
             var current = flight.Newest ?? await LoadAsync(command.Key, flight, command.Set);
             if (current.IsRegister()) return WriteStatus.NeedsConsensus;
             current = node.Deletions.Apply(command.Key, current);
@@ -308,6 +310,7 @@ internal sealed partial class Replica(
         {
             // The store has logged it once for all that waited.
             case StoreFullException: return WriteStatus.StoreFull;
+            case RangeWithheldException: return WriteStatus.StoreOverloaded;
             case StoreOverloadedException:
                 logger.StoreOverloaded(id, exception.Message);
                 return WriteStatus.StoreOverloaded;

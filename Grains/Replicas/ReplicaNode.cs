@@ -29,6 +29,8 @@ internal sealed record ReplicaNode(
 
     public Membership.NodeMarks? Marks { get; init; }
 
+    public Membership.NodeHorizon? Horizon { get; init; }
+
     public DiskLevel Disk => Store.Disk?.Level ?? DiskLevel.Normal;
 
     /// <summary>False for a client's write, which has a kind version, if the node may have forgotten the bucket's kind.</summary>

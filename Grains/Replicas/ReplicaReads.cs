@@ -31,6 +31,14 @@ internal sealed class ReplicaReads(
         return ringVersion < version || !own.Contains(id.Node);
     }
 
+    /// <inheritdoc cref="RangeCompleteness.IsWithheld"/>
+    public bool IsWithheld => completeness.IsWithheld(id.Range);
+
+    public void ThrowIfWithheld()
+    {
+        if (IsWithheld) throw new RangeWithheldException();
+    }
+
     /// <inheritdoc cref="IWitness.IsUnsure"/>
     public bool IsUnsure(string bucket, long ringVersion) => witness?.IsUnsure(id.Range, ringVersion, bucket) == true;
 
@@ -38,6 +46,7 @@ internal sealed class ReplicaReads(
     public ReadReply? TryRead(ObjectKey key, long ringVersion)
     {
         if (IsStale(ringVersion)) return Replies.StaleRing;
+        if (IsWithheld) return null;
         var (upTo, isUnsure) = (CompleteUpTo(key, ringVersion), IsUnsure(key.Bucket, ringVersion));
         return store.TryRead(key, out var set) ? ReplyOf(key, set, Math.Min(upTo, CompleteUpTo(key, ringVersion)), isUnsure) : null;
     }
@@ -71,7 +80,7 @@ internal sealed class ReplicaReads(
     /// <summary>Answers, on any thread, that the replica holds the version set of a digest; null where its index does not say so.</summary>
     public ReadReply? TryAnswerSame(ObjectKey key, long ringVersion, uint digest)
     {
-        if (IsUnsure(key.Bucket, ringVersion)) return null;
+        if (IsWithheld || IsUnsure(key.Bucket, ringVersion)) return null;
         // As of before and after the look, as with a read.
         var before = CompleteUpTo(key, ringVersion);
         if (IsStale(ringVersion) || store.FindDigest(key) != digest || deletions.FindUnfinished(key) is not null || IsFenced(key))
@@ -81,7 +90,7 @@ internal sealed class ReplicaReads(
     }
 
     /// <summary>The digest of what the replica holds of a key, on any thread; null where that takes more than a look.</summary>
-    public uint? FindDigest(ObjectKey key) => store.FindDigest(key);
+    public uint? FindDigest(ObjectKey key) => IsWithheld ? null : store.FindDigest(key);
 
     /// <summary>What the store has of a key; null when it has nothing, or nothing that may be passed on.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
@@ -131,11 +140,16 @@ internal sealed class ReplicaReads(
 
     /// <summary>What the store holds, with its values unchecked.</summary>
     /// <exception cref="RecordDamagedException">The record is damaged.</exception>
+    /// <exception cref="RangeWithheldException">The range may hold reaped versions.</exception>
     public async ValueTask<VersionSet?> ReadRecordAsync(ObjectKey key)
     {
         try
         {
-            return await store.ReadAsync(key);
+            // Before and after: the store may be found old, or the record be removed, while it is read.
+            ThrowIfWithheld();
+            var set = await store.ReadAsync(key);
+            ThrowIfWithheld();
+            return set;
         }
         catch (RecordDamagedException)
         {
@@ -146,7 +160,7 @@ internal sealed class ReplicaReads(
 
     public FetchReply NotRead(IOException exception)
     {
-        logger.StoreNotRead(id, exception.Reason());
+        if (exception is not RangeWithheldException) logger.StoreNotRead(id, exception.Reason());
         return new FetchReply(ExchangeStatus.StoreFailed, 0, []);
     }
 

@@ -27,3 +27,6 @@ public sealed class RecordDamagedException(string message, Exception? innerExcep
     /// <summary>The digest of the version set that the record had; null if the store does not know it.</summary>
     internal uint? Digest { get; init; }
 }
+
+/// <summary>The range may hold versions that the cluster has reaped. Nothing was read or written; a later try may succeed.</summary>
+internal sealed class RangeWithheldException() : IOException("The node's store is old, and its reaped values are not removed yet.");

@@ -19,4 +19,7 @@ public static class StoreEpoch
         // Random also when the clock went back: the next start may not know of this epoch, and must not make it again.
         return epoch > previous ? epoch : checked(previous + 1 + low);
     }
+
+    /// <summary>When an epoch began, in Unix seconds; later if the clock had gone back.</summary>
+    internal static long SecondsOf(ulong epoch) => (long)(epoch >> 32);
 }

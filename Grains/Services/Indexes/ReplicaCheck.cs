@@ -1,6 +1,7 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.Ring;
+using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
 using OrleansKv.Telemetry;
 
@@ -62,7 +63,7 @@ internal sealed class ReplicaCheck(
 
     public ExchangeStatus NotRead(IOException exception)
     {
-        logger.StoreNotRead(replica.Id, exception.Reason());
+        if (exception is not RangeWithheldException) logger.StoreNotRead(replica.Id, exception.Reason());
         return ExchangeStatus.StoreFailed;
     }
 

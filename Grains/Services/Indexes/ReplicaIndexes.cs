@@ -22,6 +22,8 @@ internal sealed class ReplicaIndexes : ICommitObserver, IListingObserver, IHeldK
     public ReplicaIndexes(NodeIndex node, int range, IRangeStore store) =>
         (_node, _range, _listed, _isFedByStore) = (node, range, node.Open(range, store, this), node.IsFedByStore);
 
+    public RangeCompleteness? Completeness { get; init; }
+
     /// <summary>Whether the index may have keys that the store has lost. A store with its own index takes those out itself.</summary>
     public bool IsDoubtful { get; private set; }
 
@@ -52,7 +54,12 @@ internal sealed class ReplicaIndexes : ICommitObserver, IListingObserver, IHeldK
         UpdateWatches(key, digest);
     }
 
-    public ValueTask<RangeKeys> GetKeysAsync() => _listed?.GetAsync() ?? _node.GetAsync(_range);
+    /// <exception cref="RangeWithheldException">The range may hold reaped versions, so even its names are not shown.</exception>
+    public ValueTask<RangeKeys> GetKeysAsync() => Completeness?.IsWithheld(_range) == true
+        ? ValueTask.FromException<RangeKeys>(new RangeWithheldException())
+        : GetWithheldKeysAsync();
+
+    public ValueTask<RangeKeys> GetWithheldKeysAsync() => _listed?.GetAsync() ?? _node.GetAsync(_range);
 
     /// <summary>Looks keys up, so that a check of them and the action on it can share one turn.</summary>
     /// <exception cref="IOException">The store or its index cannot be read.</exception>
@@ -96,7 +103,7 @@ internal sealed class ReplicaIndexes : ICommitObserver, IListingObserver, IHeldK
     }
 
     /// <exception cref="IOException">The store or its index cannot be read.</exception>
-    public async ValueTask<int> CountAsync() => int.CreateSaturating((await GetKeysAsync()).Sum(static totals => totals.Keys));
+    public async ValueTask<int> CountAsync() => int.CreateSaturating((await GetWithheldKeysAsync()).Sum(static totals => totals.Keys));
 
     /// <summary>Checks the index against its totals, and a listed one against the store. Returns how many keys it corrected.</summary>
     /// <param name="beingWritten">The keys of writes that may be durable by now, and are not entered yet. They do not count.</param>

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
@@ -15,7 +16,7 @@ namespace OrleansKv.Reaping;
 [System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed class ReapGrain(
     ReapingOptions options, CurrentRing ring, INodeStore store, ILogger<ReapGrain> logger, IServiceProvider services)
-    : PinnedGrain, IReapGrain, IReapSurveyGrain
+    : PinnedGrain, IReapGrain, IReapSurveyGrain, IReapHorizonGrain
 {
     /// <summary>A round comes early when the node's new keys take so much memory.</summary>
     internal const int BytesPerRound = 2 << 20;
@@ -32,7 +33,12 @@ public sealed class ReapGrain(
     private readonly NodeMemory _memory = services.GetRequiredService<NodeMemory>();
     private readonly RangeReapers _reapers = services.GetRequiredService<RangeReapers>();
     private readonly RestoreActivity _restore = services.GetRequiredService<RestoreActivity>();
-    private readonly ReapSurveys _surveys = new(services.GetRequiredService<Peers>(), options);
+    private readonly NodeHorizon _horizon = services.GetRequiredService<NodeHorizon>();
+    private readonly NodeMarks _marks = services.GetRequiredService<NodeMarks>();
+    private readonly OldStoreSweep _sweep = services.GetRequiredService<OldStoreSweep>();
+    private readonly ReapSurveys _surveys = new(services.GetRequiredService<Peers>(), options, services.GetRequiredService<NodeHorizon>());
+    private readonly CancellationTokenSource _stopping = new();
+    private bool _hasConfirmed;
     private TimeSpan _dueAt;
     private long _addedBytes;
     private long _ringVersion;
@@ -55,6 +61,15 @@ public sealed class ReapGrain(
     {
         _dueAt = Now + options.Interval;
         this.RegisterGrainTimer(TickAsync, new GrainTimerCreationOptions(Tick, Tick) { Interleave = true });
+        // Not in a timer's tick, for whose end a stop would wait.
+        _ = _sweep.RunAsync(_stopping.Token);
+        return Task.CompletedTask;
+    }
+
+    /// <inheritdoc/>
+    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
+    {
+        Stop();
         return Task.CompletedTask;
     }
 
@@ -65,11 +80,13 @@ public sealed class ReapGrain(
     public ValueTask<ReapStatus> GetStatusAsync()
     {
         TimeSpan? age = _endedAt is { } at ? _peers.Time.GetElapsedTime(at) : null;
-        return ValueTask.FromResult(new ReapStatus(Node, _pending, _confirmed, _reaped, age, _waitsFor)
+        return ValueTask.FromResult(new ReapStatus(Node, _pending, _confirmed, _reaped, age, _sweep.WaitsFor ?? _waitsFor)
         {
             Time = _peers.Time.GetUtcNow(),
             IsMemoryShort = _memory.IsNearlyFull,
             IsRestoring = _restore.WasActiveWithin(options.ConfirmedFor),
+            Promised = _horizon.State.Promised,
+            WantsHorizon = _hasConfirmed || HasDeletionAfterHorizon(),
         });
     }
 
@@ -80,8 +97,22 @@ public sealed class ReapGrain(
     ValueTask<ReapSurvey?> IReapSurveyGrain.SurveyAsync(long ringVersion, ImmutableArray<int> ranges, TimeSpan wait) =>
         new(_surveys.ShareAsync(ringVersion, ranges, wait));
 
+    async ValueTask<bool> IReapHorizonGrain.AdvanceAsync(long promised, ReapHorizon reached)
+    {
+        _marks.Hear(reached);
+        return _horizon.Promise(promised) && await _horizon.SaveAsync();
+    }
+
+    /// <summary>In this turn: <c>CancelAsync</c> would leave it, for another thread.</summary>
+    private void Stop() => _stopping.Cancel();
+
+    /// <summary>A deletion of many keys is forgotten too, and then no longer hides the keys of an old store.</summary>
+    private bool HasDeletionAfterHorizon() => _peers.Deletions.All.Select(static deletion => deletion.FinishedAt ?? 0)
+        .Append(_peers.Deletions.ForgottenUpTo).Max() > _horizon.State.Reached.Time;
+
     private async Task TickAsync(CancellationToken cancellationToken)
     {
+        if (_horizon.State.IsBehind) return;
         var isHurried = _memory.AddedBytes - _addedBytes >= BytesPerRound || _memory.IsNearlyFull;
         if (Now < _dueAt && !isHurried) return;
         var wait = TimeSpan.FromTicks(Math.Min(options.Interval.Ticks / 8, (isHurried ? Tick / 2 : LongestSurveyWait).Ticks));
@@ -110,6 +141,7 @@ public sealed class ReapGrain(
                 if (!reaping.IsCompletedSuccessfully) failures.Add(reaping);
             }
         }));
+        _hasConfirmed = failures.Count > 0 || tallies.Exists(static tally => tally.Confirmed > 0);
         await Task.WhenAll(failures);
         (_pending, _confirmed) = (tallies.Sum(static tally => tally.Pending), tallies.Sum(static tally => tally.Confirmed));
         _waitsFor = _pending > 0 ? obstacle : null;
@@ -149,6 +181,7 @@ public sealed class ReapGrain(
         {
             AllUpSince = _allUpSince,
             IsMemoryShort = survey.IsMemoryShort,
+            LacksHorizon = _surveys.UsesHorizons && !survey.HasHorizon,
             Backlogs = backlogs,
             Standbys = copies.Where(static copy => copy.Since is null).Select(static copy => copy.Bucket).Except(backlogs.Keys).ToHashSet(),
         };

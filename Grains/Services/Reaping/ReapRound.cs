@@ -22,6 +22,9 @@ internal sealed record ReapRound(
     /// <summary>Whether some node is near its memory limit.</summary>
     public bool IsMemoryShort { get; init; }
 
+    /// <summary>True if the nodes have stored no new <see cref="ReapHorizon"/> for this round. No plain key may go then.</summary>
+    public bool LacksHorizon { get; init; }
+
     /// <summary>By bucket that is linked with another cluster, how long ago its links had delivered everything.</summary>
     public IReadOnlyDictionary<string, TimeSpan> Backlogs { get; init; } = ImmutableDictionary<string, TimeSpan>.Empty;
 
@@ -45,7 +48,7 @@ internal sealed record ReapRound(
     public bool MayConfirm(KeyTraits traits) => AllUpSince is not null || traits.HasFlag(KeyTraits.Register);
 
     /// <summary>Whether to confirm a key now.</summary>
-    public bool IsDue(IndexedKey key) => IsDead(key) && MayConfirm(key.Traits) && (!IsConfirmed(key) || HasWaited(key));
+    public bool IsDue(IndexedKey key) => IsReady(key) && !(LacksHorizon && IsConfirmed(key) && !key.Is(KeyTraits.Register));
 
     /// <summary>Whether a key has its first confirmation. A node that was away since then may have held messages back.</summary>
     public bool IsConfirmed(IndexedKey key) => key.ConfirmedAt is { } at && (key.Is(KeyTraits.Register) || at >= AllUpSince);
@@ -63,7 +66,9 @@ internal sealed record ReapRound(
     }
 
     /// <summary>Whether a key that is dead by its traits has a long wait: for a standby's grace, or for a link far behind.</summary>
-    public bool IsHeldByLink(IndexedKey key) => !IsDead(key) || (!IsDue(key) && Began - key.ConfirmedAt > 2 * Options.ConfirmedFor);
+    public bool IsHeldByLink(IndexedKey key) => !IsDead(key) || (!IsReady(key) && Began - key.ConfirmedAt > 2 * Options.ConfirmedFor);
+
+    private bool IsReady(IndexedKey key) => IsDead(key) && MayConfirm(key.Traits) && (!IsConfirmed(key) || HasWaited(key));
 
     private static string BucketOf(IndexedKey key) => CellNames.OwnerOf(key.Key.Bucket);
 }

@@ -15,6 +15,12 @@ internal static partial class ReapLog
 
     [LoggerMessage(1703, LogLevel.Error, "Replica {Replica}: the store could not be read for the keys that have ended: {Reason}")]
     public static partial void EndedKeysNotRead(this ILogger logger, KeyRangeId replica, string reason);
+
+    [LoggerMessage(1705, LogLevel.Warning, "This node's old store still withholds key ranges that may hold reaped values: {Reason}")]
+    public static partial void OldStoreWaits(this ILogger logger, string reason);
+
+    [LoggerMessage(1706, LogLevel.Information, "This node has removed the reaped values of {Keys} keys from its old store")]
+    public static partial void OldStoreSwept(this ILogger logger, long keys);
 }
 
 internal static class ReapMetrics

@@ -7,7 +7,7 @@ namespace OrleansKv.Replication;
 /// <summary>The target's side of a link. Any node takes any batch, and a repeat does no harm.</summary>
 internal sealed class LinkReceiver(
     Peers peers, ReplicationTable table, ReplicationSync sync, LinkedBuckets buckets, BucketLookup lookup, DeletionRequests deletions,
-    RecordMerger merger, DigestAnswers digests)
+    RecordMerger merger, DigestAnswers digests, PartedClusters parted)
 {
     private const int MaxCopies = 4_096;
 
@@ -77,9 +77,12 @@ internal sealed class LinkReceiver(
             var isNew = buckets.FindOwn(bucket) is null;
             if (isNew) error = await RenewAsync(bucket) ?? await buckets.WriteAsync(bucket, planned!);
             if (claims) error ??= await ClaimAsync(bucket, batch);
+            if (batch is { Kind: BatchKind.Open, IsLinked: false }) error ??= await parted.ForgetAsync(bucket, batch.History);
         }
 
-        return new(error, ReceiptOf(table.CopyOf(bucket), batch) with { Clock = clock });
+        var receipt = ReceiptOf(table.CopyOf(bucket), batch) with { Clock = clock };
+        if (batch.Kind != BatchKind.Check || receipt.Report is not { } report) return new(error, receipt);
+        return new(error, receipt with { Report = parted.Report(bucket, batch.History, report) });
     }
 
     /// <summary>Two histories of a linearizable key cannot be merged. A link that was added again may take its copy over.</summary>

@@ -6,7 +6,7 @@ namespace OrleansKv.Replication;
 /// <summary>Adds and changes links, and promotes copies.</summary>
 internal sealed class LinkRequests(
     Peers peers, ReplicationTable table, ReplicationSync sync, LinkedBuckets buckets, ILinkTransport transport,
-    LinkViews views, CopyCheck copies, LinkChannel channel, ILogger<ReplicatorGrain> logger)
+    LinkViews views, CopyCheck copies, LinkChannel channel, PartedClusters parted, ILogger<ReplicatorGrain> logger)
 {
     private const int BucketsAtOnce = 8;
 
@@ -38,12 +38,12 @@ internal sealed class LinkRequests(
             if (link is not null) return LinkRules.Refused($"There is a link '{link.Name}' already. Update or remove it.");
             if (table.Links.Count() >= LinkRules.MaxLinks) return LinkRules.Refused($"A cluster has at most {LinkRules.MaxLinks} links.");
             return await ConnectAsync(
-                new(request.Name, sync.NewId(), 0, request.Target, [.. request.Buckets.Distinct()]), request.Overwrites, synced, warnings);
+                new(request.Name, sync.NewId(), 0, request.Target, [.. request.Buckets.Distinct()]), request, synced, warnings);
         }
 
         return link is null ? LinkRules.NotFound : request.Action switch
         {
-            LinkAction.Update => await ConnectAsync(Updated(link, request), request.Overwrites, synced, warnings),
+            LinkAction.Update => await ConnectAsync(Updated(link, request), request, synced, warnings),
             LinkAction.Pause => await StoreAsync(link with { IsPaused = true }, []),
             LinkAction.Resume => (link.IsRestored ? await CheckRestoredAsync(link, warnings) : null)
                 ?? await StoreAsync(link with { IsPaused = false, IsRestored = false }, []),
@@ -100,6 +100,8 @@ internal sealed class LinkRequests(
 
     private async Task<RequestError?> StoreAsync(ClusterLink link, IEnumerable<Checkpoint> fresh)
     {
+        var ending = table.State.Checkpoints.Where(each => each.LinkId == link.Id && !link.Buckets.Contains(each.Bucket));
+        if (await parted.NoteAsync(ending) is { } error) return error;
         var version = sync.VersionAfter(table.State.Links.FirstOrDefault(each => each.Name == link.Name)?.Version);
         var starts = table.State.Checkpoints.Concat(fresh).Where(each => each.LinkId == link.Id && link.Buckets.Contains(each.Bucket));
         var entry = new LinkEntry(link with { Version = version }, [.. starts.DistinctBy(static each => each.Bucket)]);
@@ -107,10 +109,10 @@ internal sealed class LinkRequests(
     }
 
     /// <summary>Checks all buckets before it changes any, here or at the target.</summary>
-    private async Task<RequestError?> ConnectAsync(ClusterLink link, bool overwrites, Synced synced, List<string> warnings)
+    private async Task<RequestError?> ConnectAsync(ClusterLink link, LinkRequest request, Synced synced, List<string> warnings)
     {
         if (LinkRules.Check(link.Name, link.Target!, link.Buckets) is { } invalid) return RequestRules.Invalid(invalid);
-        var checkpoints = new List<Checkpoint>();
+        var (checkpoints, overwrites) = (new List<Checkpoint>(), request.Overwrites);
         try
         {
             var (url, deadline) = (await FindUrlAsync(link, overwrites, synced, warnings), peers.Time.GetUtcNow() + CompareTime);
@@ -122,9 +124,11 @@ internal sealed class LinkRequests(
             async Task<RequestError?> CheckAsync(string bucket)
             {
                 var receipt = await SendAsync(BatchKind.Check, link, url, bucket, overwrites);
+                var isNew = table.CheckpointOf(link.Id, bucket) is null;
+                if (isNew && !request.AllowsRevive && parted.Refuse(bucket, receipt.Report) is { } stale) return stale;
                 if (overwrites) return receipt.Report is null ? LinkRules.Refused(LinkRules.NeedsLevel) : null;
                 // A difference in a bucket that is linked already must not hold up a new key or URL for the others.
-                return table.CheckpointOf(link.Id, bucket) is null ? await CompareAsync(link, bucket, receipt, deadline, warnings) : null;
+                return isNew ? await CompareAsync(link, bucket, receipt, deadline, warnings) : null;
             }
         }
         catch (LinkFailedException exception)
@@ -164,6 +168,8 @@ internal sealed class LinkRequests(
         if (known is not null && (known.IsFenced || table.HasExpired(known, clock) || buckets.FindOwn(bucket) is null)) return known;
         if (await buckets.SwitchFeedOnAsync(bucket) is { } error) throw new LinkFailedException(error.Detail);
         var receipt = await SendAsync(BatchKind.Open, link, url, bucket, overwrites);
+        if (known is null && await parted.ForgetAsync(bucket, receipt.Report?.History) is { } unstored)
+            throw new LinkFailedException(unstored.Detail);
         return known ?? new Checkpoint(link.Id, bucket, clock, receipt.Clock)
         {
             UpTo = clock,

@@ -44,6 +44,11 @@ internal static partial class MembershipLog
         + "The node has no vote and counts in no strict read until the others have refilled it")]
     public static partial void StoreIsOld(this ILogger logger, string node, string peer);
 
+    [LoggerMessage(1629, LogLevel.Warning,
+        "The store of node {Node} is from before the cluster last reaped deleted or expired keys. "
+        + "The node serves and passes on nothing of it until it has removed the reaped values")]
+    public static partial void StoreIsBehind(this ILogger logger, string node);
+
     [LoggerMessage(1628, LogLevel.Debug, "The node could not store its marks, and tries again: {Reason}")]
     public static partial void MarksNotSaved(this ILogger logger, string reason);
 }

@@ -1,4 +1,5 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Reaping;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
@@ -12,7 +13,7 @@ namespace OrleansKv.Membership;
 /// </summary>
 internal sealed class NodeMarks(
     NodeStates states, INodeStore store, RingJournal journal, CurrentRing ring, RangeCompleteness completeness, ILocalSiloDetails silo,
-    Random random, TimeProvider time, ILogger<GossipGrain> logger)
+    NodeHorizon horizon, Random random, TimeProvider time, ILogger<GossipGrain> logger)
 {
     private readonly StateKeeper<KeptMarks> _keeper = states.KeeperOf<KeptMarks>("marks", GrainId.Create("gossip", silo.Name));
     private readonly Random _random = new(random.Next());
@@ -49,6 +50,7 @@ internal sealed class NodeMarks(
     {
         var stored = await _keeper.ReadAsync();
         (_marks, _isFirstRun) = (stored.Begin(_random.NextInt64()), stored.Runs.IsEmpty);
+        await horizon.LoadAsync();
         if (stored.IsOld) completeness.FoundOld();
         if (journal.DurableIdentity is not null && !IsKnownToAll()) _doubted = new(store.Actor);
         states.Written = name =>
@@ -86,7 +88,10 @@ internal sealed class NodeMarks(
         {
             // The peer must keep its proof until a crash cannot take the finding.
             var isSaved = _saved?.Runs[^1].Id == _marks.Runs[^1].Id && _saved.FormerIdentities == _marks.FormerIdentities;
-            return new MarkNote(silo.Name, Own, _marks.Peers.GetValueOrDefault(peer), isSaved ? _shown.GetValueOrDefault(peer) : null);
+            return new MarkNote(silo.Name, Own, _marks.Peers.GetValueOrDefault(peer), isSaved ? _shown.GetValueOrDefault(peer) : null)
+            {
+                Horizon = horizon.State.Reached is { Number: > 0 } reached ? reached : null,
+            };
         }
     }
 
@@ -97,7 +102,18 @@ internal sealed class NodeMarks(
         {
             _marks = _marks.Remember(note);
             if (note.Yours is { } mark) Check(_shown[note.From] = mark, note.From);
+            Check(note.Horizon ?? ReapHorizon.None, note.From);
             if (_doubted is not null && _foundInRun is null && IsKnownToAll()) _doubted = null;
+            if (IsSaveDue) Wake();
+        }
+    }
+
+    /// <summary>The same for a horizon that comes with a call of reaping.</summary>
+    public void Hear(ReapHorizon reached)
+    {
+        lock (_lock)
+        {
+            Check(reached, peer: null);
             if (IsSaveDue) Wake();
         }
     }
@@ -153,6 +169,16 @@ internal sealed class NodeMarks(
             if (!completeness.IsOld) logger.StoreIsOld(silo.Name, peer);
             BecomeOld();
         }
+    }
+
+    /// <summary>Any node can show that the store is behind the horizon, also one that remembers no later mark.</summary>
+    private void Check(ReapHorizon reached, string? peer)
+    {
+        if (!horizon.Hear(peer, reached)) return;
+        logger.StoreIsBehind(silo.Name);
+        BecomeOld();
+        // Background work may have read a reaped version even while the node starts.
+        _foundLateAt = time.GetTimestamp();
     }
 
     private void BecomeOld()

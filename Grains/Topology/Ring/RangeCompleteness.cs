@@ -20,6 +20,9 @@ public sealed class RangeCompleteness
     private volatile int _caughtUpAt = -1;
     private volatile Age _age;
 
+    /// <summary>The ranges that are not withheld; null if none is.</summary>
+    private volatile ImmutableHashSet<int>? _released;
+
     private enum Age { Current, FoundOld, Refilling }
 
     /// <summary>The largest N for which the node's replica of a range has all that it acknowledged to buckets of that N and of smaller ones: 0 when nothing is known, or sure.</summary>
@@ -123,6 +126,15 @@ public sealed class RangeCompleteness
     }
 
     internal void EndRefill() => Interlocked.CompareExchange(ref _age, Age.Current, Age.Refilling);
+
+    /// <summary>True while a range may hold reaped versions. Nothing of it is read or written meanwhile.</summary>
+    internal bool IsWithheld(int range) => _released is { } released && !released.Contains(range);
+
+    internal void WithholdAll() => _released = [];
+
+    internal void Release(int range) => _released = _released?.Add(range);
+
+    internal void ReleaseAll() => _released = null;
 
     /// <summary>True while there are doubts that nobody has taken.</summary>
     internal bool IsDoubted => !_doubted.IsEmpty;

@@ -1,4 +1,5 @@
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 using OrleansKv.Reaping;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
@@ -70,6 +71,6 @@ public sealed class ReapSurveyTests
     }, reaping: Often);
 
     private static ReapSurvey Survey(Scenario kv, int at, params int[] ranges) => kv.At(at, node => new ValueTask<ReapSurvey>(
-        new ReapSurveys(node.Service<Peers>(), new())
+        new ReapSurveys(node.Service<Peers>(), new(), node.Service<NodeHorizon>())
             .TakeAsync(node.Service<CurrentRing>().Snapshot, [.. ranges], TimeSpan.FromSeconds(1))));
 }

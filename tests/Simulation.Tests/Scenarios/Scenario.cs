@@ -43,6 +43,9 @@ internal sealed class Scenario(SimulatedWorld world)
                 Health = health ?? new(),
                 Reaping = reaping ?? new(),
             };
+            // No hint may outlive the grace of a tombstone.
+            if (options.Reaping.Grace <= options.Handoff.MaxAge)
+                options = options with { Handoff = options.Handoff with { MaxAge = options.Reaping.Grace / 2 } };
             var plan = SimulationPlan.Create(new SimulationOptions { Seed = 1, Faults = [], Defaults = false }) with
             {
                 NodeOptions = options,

@@ -1,4 +1,3 @@
-using OrleansKv.Consensus;
 using OrleansKv.Membership;
 using OrleansKv.Simulation.World;
 
@@ -6,7 +5,7 @@ namespace OrleansKv.Simulation.Faults;
 
 /// <summary>
 /// The victim's disk goes back in time, and its files are the same ones. It stays within what the manual promises: the peers know
-/// better, and no plain key that the snapshot holds can have been reaped.
+/// better. Keys that it holds may have been reaped since.
 /// </summary>
 internal sealed class Snapshot : IFault
 {
@@ -27,11 +26,11 @@ internal sealed class Snapshot : IFault
             if (!context.World.Nodes.All(static each => each.IsUp)) continue;
             var (marks, life, isStopped) = (node.Service<NodeMarks>(), node.Lives, context.Random.Chance(0.3));
             if (isStopped) await node.StopAsync();
-            var (snapshot, mark, takenAt) = (node.Disk.TakeSnapshot(), node.Lives == life ? marks.Own : null, context.World.Now);
+            var (snapshot, mark) = (node.Disk.TakeSnapshot(), node.Lives == life ? marks.Own : null);
             await node.EnsureRunningAsync();
-            await context.HoldAsync(TimeSpan.FromSeconds(context.Random.Pick([0.75, 1.5, 5])));
+            await context.HoldAsync(TimeSpan.FromSeconds(context.Random.Pick([0.75, 1.5, 5, 12])));
             if (mark is null || context.IsOver) continue;
-            if (!context.World.Nodes.All(peer => peer == node || KnowsBetter(peer, node, mark)) || HasReaped(context, takenAt)) continue;
+            if (!context.World.Nodes.All(peer => peer == node || KnowsBetter(peer, node, mark))) continue;
 
             node.Kill();
             node.Disk.Revert(snapshot);
@@ -46,14 +45,4 @@ internal sealed class Snapshot : IFault
     private static bool KnowsBetter(SimulatedNode peer, SimulatedNode node, StoreMark mark) =>
         peer.IsUp && peer.Service<NodeMarks>().Stored?.Peers.GetValueOrDefault(node.Name) is { } known && known.Identity == mark.Identity
         && (known.Run > mark.Run || (known.RunId == mark.RunId && known.Position > mark.Position + 1));
-
-    /// <summary>A grace period is seconds here, where a cluster has a day.</summary>
-    private static bool HasReaped(FaultContext context, TimeSpan since)
-    {
-        var stored = context.World.History.Stored;
-        var removed = stored.Where(each => each.Set.IsNothing && !(each.Completed < since)).Select(static each => each.Key).ToHashSet();
-        return stored.Any(each =>
-            each.Node == context.Plan.Victim && each.At <= since && removed.Contains(each.Key) && !each.Set.IsNothing
-            && !each.Set.IsRegister());
-    }
 }

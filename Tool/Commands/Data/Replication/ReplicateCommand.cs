@@ -104,7 +104,8 @@ internal static class ReplicateCommand
         var ca =
             Symbols.Value<string?>("--to-ca", "FILE", "The authority of the target's certificate; when left out those that nodes trust.");
         var allowHttp = new Option<bool>("--allow-http") { Description = "Allows unencrypted HTTP to other machines." };
-        Symbol[] symbols = [name, to, buckets, keyFile, ca, allowHttp, overwrite, json];
+        var revive = new Option<bool>("--allow-revive") { Description = "Links clusters that parted long ago. Deleted values may return." };
+        Symbol[] symbols = [name, to, buckets, keyFile, ca, allowHttp, revive, overwrite, json];
         return DataCommand.Create(verb, description, symbols, console, async (parsed, cluster, cancellationToken) =>
         {
             var link = new JsonObject { ["allowHttp"] = parsed.GetValue(allowHttp) };
@@ -114,6 +115,7 @@ internal static class ReplicateCommand
             if (ToolKey.Read(parsed.GetValue(keyFile), keyFile.Name, KeyVariable) is { } key) link["key"] = key;
             if (parsed.GetValue(ca) is { } file) link["ca"] = ReadAuthority(file, ca.Name);
             if (parsed.GetValue(overwrite)) link["overwrite"] = true;
+            if (parsed.GetValue(revive)) link["allowRevive"] = true;
             var (method, path) = isNew ? (HttpMethod.Post, Links) : (HttpMethod.Put, PathOf(parsed.GetValue(name)!));
             var body = await SendAsync(cluster, method, path, link, cancellationToken);
             await ShowAsync(body, parsed.GetValue(json), console, cancellationToken);
