@@ -91,7 +91,8 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
     private BatchPacker Add(Proposal? proposal) => proposal is null ? Add(false) : Add(true)
         .Add(proposal.Ballot).Add(proposal.Written.Value).Add(proposal.Content).Add(proposal.Notes);
 
-    private BatchPacker Add(CommandBatch? batch) => batch is null ? Add(false) : Add(true)
+    /// <summary>2 in the place of the flag marks a transaction. Earlier releases read any number but 0 as true.</summary>
+    private BatchPacker Add(CommandBatch? batch) => batch is null ? Add(false) : Add(batch.IsTransaction ? 2L : 1L)
         .Add(batch.Commands, static (to, each) => to.Add(each)).Add(batch.IsResp3).Add(batch.Watched).Add(batch.MaxBytes);
 
     private BatchPacker Add(ByteStrings? strings) => strings is not { Items: var items } ? Add(false) : Add(true)

@@ -103,7 +103,7 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
         Deadline = Number(),
         KeepsExpiry = Flag(),
         CopySince = Number(),
-        Commands = Flag() ? Commands() : null,
+        Commands = Number() is not 0 and var flag ? Commands() with { IsTransaction = flag == 2 } : null,
         Part = Flag() ? Part() : null,
         Verdict = Flag() ? new(TransactionId()!, Flag()) : null,
         Table = Flag() ? new((TableAction)Number(), Number()) { IdleAfter = Number(), Manifest = Value() } : null,

@@ -95,12 +95,13 @@ public sealed class PackedBatchTests
         var made = RuntimeHelpers.GetUninitializedObject(type);
         // The array in an immutable array is never null.
         var isList = type.Namespace == typeof(ImmutableArray).Namespace;
-        foreach (var field in FieldsOf(type).Where(field => !isReleased || !NeedsLevel3(field)))
+        foreach (var field in FieldsOf(type).Where(field => !isReleased || !IsNew(field)))
             field.SetValue(made, Make(field.FieldType, random, !isList && !IsRequired(field), depth, isReleased));
         return made;
     }
 
-    private static bool NeedsLevel3(FieldInfo field) => field.FieldType == typeof(WriteId) || field.Name == "_receipts";
+    private static bool IsNew(FieldInfo field) =>
+        field.FieldType == typeof(WriteId) || field.Name is "_receipts" or "<IsTransaction>k__BackingField";
 
     private static bool IsRequired(FieldInfo field) => new NullabilityInfoContext().Create(field).ReadState == NullabilityState.NotNull;
 
