@@ -28,6 +28,9 @@ internal static partial class PlantedBug
     /// <summary>The delete of a counter succeeds if it finds no count, although an earlier attempt has reached only one replica.</summary>
     public const string RemovalNotRepeated = "removal-not-repeated";
 
+    /// <summary>A node on an old copy of its store keeps the versions that the cluster has reaped since.</summary>
+    public const string OldStoreKeepsReaped = "old-store-keeps-reaped";
+
     /// <summary>Nodes do not compare their clusters.</summary>
     public const string StrangerAccepted = "stranger-accepted";
 
