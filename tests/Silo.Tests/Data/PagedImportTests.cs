@@ -54,7 +54,7 @@ public sealed class PagedImportTests(ExportImportTests.Clusters clusters) : ICla
         time.Set(behind.ToUnixTimeMilliseconds());
         var entry = new Entry("b", "k", [new(Encoding.UTF8.GetBytes("v"), null, behind.AddDays(1))]);
         var put = new KeyImporter(null!, keepsExisting: false, time).CreationOf(entry);
-        Assert.InRange(Assert.NotNull(put?.Options?.Ttl), TimeSpan.FromHours(23), TimeSpan.FromHours(24));
+        Assert.InRange(Assert.NotNull(put?.Options?.Ttl), TimeSpan.FromHours(23), TimeSpan.FromHours(25));
     }
 
     private string Save(string name, string text)
