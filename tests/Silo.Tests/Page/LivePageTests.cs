@@ -72,6 +72,8 @@ public sealed class LivePageTests(PageBrowser browser) : IClassFixture<PageBrows
 
         await browser.PutAsync("/v1/buckets/evicting", """{"conflict":"lww"}"""u8.ToArray(), "application/json");
         await using var editor = await browser.OpenAsync("data/evicting");
+        // The button is drawn anew when the properties arrive above it.
+        await editor.SeeAsync("Size");
         await editor.ClickAsync("Change properties");
         await editor.TypeAsync("Quota, such as 10GB", "1MB");
         await editor.ChooseAsync("At the quota", "true");
