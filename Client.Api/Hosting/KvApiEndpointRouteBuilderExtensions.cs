@@ -77,7 +77,7 @@ public static class KvApiEndpointRouteBuilderExtensions
         MapAdmin("/v1/cluster/plans", Post, plans.StageAsync);
         MapStatus("/v1/cluster/plans/{id}", plans.GetAsync);
         MapAdmin("/v1/cluster/plans/{id}", Delete, plans.CancelAsync);
-        MapAdmin("/v1/cluster/plans/{id}/commit", Post, plans.CommitAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/plans/{id}/commit", Post, plans.CommitAsync);
 
         var recovery = routes.ServiceProvider.GetRequiredService<RecoveryEndpoints>();
         MapAdmin("/v1/cluster/recovery", Get, recovery.ShowAsync);

@@ -61,7 +61,7 @@ public sealed class OldCopyTests(ITestOutputHelper output) : ServedClusterTest(o
             Assert.Contains("--allow-revive", (await source.SendAsync(HttpMethod.Post, "replication/links", link)).Body);
         }
 
-        await RunAsync(0, "replicate", "add", "again", "--to", $"{Far.Url}", "--buckets", "shared", "--allow-revive");
+        await Kv("replicate", "add", "again", "--to", $"{Far.Url}", "--buckets", "shared", "--allow-revive").SucceedAsync();
         await Far.AddLinkAsync("shared", Apis[0]);
     }
 
@@ -85,14 +85,14 @@ public sealed class OldCopyTests(ITestOutputHelper output) : ServedClusterTest(o
         await Apis[0].PutAsync("buckets/single", new { n = 1 });
         await Nodes[2].KillAsync();
         await ProcessCluster.EventuallyAsync(
-            "it asks first", async () => (await Kv("remove", "node-3", "--now").RunAsync()).Error.Contains("Add --yes"));
-        Assert.Matches(@"may lose acknowledged writes(?s:.+)single +\d+ +0", await Kv("remove", "node-3").SucceedAsync());
-        Assert.Contains("Add --yes", (await Kv("commit").RunAsync()).Error, StringComparison.Ordinal);
-        Assert.Contains("is committed", await Kv("commit", "--yes").SucceedAsync(), StringComparison.Ordinal);
-
-        ChildProgram Kv(params string[] words) =>
-            new(["dotnet", ProcessCluster.Program("Tool", "kv"), "node", .. words, "--url", $"{Apis[0].Url}"]);
+            "it asks first", async () => (await Kv("node", "remove", "node-3", "--now").RunAsync()).Error.Contains("Add --yes"));
+        Assert.Matches(@"may lose acknowledged writes(?s:.+)single +\d+ +0", await Kv("node", "remove", "node-3").SucceedAsync());
+        Assert.Contains("Add --yes", (await Kv("node", "commit").RunAsync()).Error, StringComparison.Ordinal);
+        Assert.Contains("is committed", await Kv("node", "commit", "--yes").SucceedAsync(), StringComparison.Ordinal);
     }
+
+    private ChildProgram Kv(params string[] words) =>
+        new(["dotnet", ProcessCluster.Program("Tool", "kv"), .. words, "--url", $"{Apis[0].Url}"]);
 
     private static string[] PathsOf(string name) =>
         [.. from bucket in Buckets from key in Enumerable.Range(0, 5) select $"buckets/{bucket}/keys/{name}-{key}"];
