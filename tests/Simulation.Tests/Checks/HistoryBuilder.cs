@@ -80,14 +80,18 @@ internal sealed class HistoryBuilder
             : ValueChecksum.Create(operation.Value, null, expiry is { } instant ? MachineClock.ToTimeOfDay(instant).ToUnixTimeMilliseconds() : null);
         var dot = new Dot(new Actor(Nodes[home], 1), counter ?? ++_minted);
         var set = VersionSets.Write(
-            _replicas[home], dot, content, read ?? operation.Context, new HybridTimestamp((long)_now.TotalMilliseconds << HybridTimestamp.LogicalBits), Bucket.Conflict, new VersioningOptions());
+            _replicas[home], dot, content, read ?? operation.Context,
+            new HybridTimestamp((long)_now.TotalMilliseconds << HybridTimestamp.LogicalBits), Bucket.Conflict, new VersioningOptions());
         return Mint(operation, home, set, dot, completes, read);
     }
 
     /// <summary>A replica mints a version of an operation, and stores whatever set there is with it.</summary>
     public MintedVersion Mint(Operation operation, int home, VersionSet set, Dot dot, bool completes = true, CausalContext? read = null)
     {
-        var minted = new MintedVersion(_now, Nodes[home], Key, set.Siblings.First(sibling => sibling.Dot == dot), operation) { Read = read };
+        var minted = new MintedVersion(_now, Nodes[home], Key, set.Siblings.First(sibling => sibling.Dot == dot), operation)
+        {
+            Read = read,
+        };
         History.Add(minted);
         Store(home, set, tick: false, completes);
         return minted;

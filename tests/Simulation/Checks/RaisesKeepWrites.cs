@@ -8,7 +8,7 @@ internal sealed class RaisesKeepWrites : ICheck
 {
     public string Name => "raises-keep-writes";
 
-    public string Promise => "While a bucket's N rises, and afterwards, strict reads and listings find every acknowledged write and delete.";
+    public string Promise => "While a bucket's N rises, and afterwards, strict reads and listings miss no acknowledged change.";
 
     public IEnumerable<(TimeSpan At, string Detail)> Judge(History history, Lineages lineages) =>
         from miss in history.MissedWrites
