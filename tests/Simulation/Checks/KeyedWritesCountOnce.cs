@@ -1,4 +1,3 @@
-using OrleansKv.Simulation.Histories;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Checks;
