@@ -1,3 +1,4 @@
+using OrleansKv.Coordination;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Checks;
