@@ -74,6 +74,9 @@ internal sealed class LateMints(
 
     private void Replace(WriteReply late, WriteReply kept)
     {
+        // Its minter may have forgotten a version that the store refused, and its next dot would then count as having replaced it. A join
+        // would drop the twin too, so the receipt must not spread from here. A write that took the version along has the receipt.
+        if (HasReceipts && late.Status != WriteStatus.Stored) return;
         var set = HasReceipts ? VersionSets.Sync(kept.Set!, late.Set!) : Withdraw(late, kept);
         var repair = new MergeCommand(target.Key, set, target.Bucket.Conflict, peers.Replicas.Ring.VersionOf(range));
         foreach (var replica in replicas)

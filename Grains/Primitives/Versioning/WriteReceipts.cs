@@ -19,6 +19,8 @@ internal readonly record struct EarlierWrite(Dot Dot, bool IsSame);
 /// <item>Receipts are joined by union, and then cut to the latest <see cref="MaxCount"/> within <see cref="Window"/> of the context's
 /// latest write. Both limits are constants and no clock is read, so replicas that have seen the same writes hold the same bytes.</item>
 /// <item>A receipt's dot is in the set's context.</item>
+/// <item>A receipt spreads only if its minter has stored the version, or begins a new epoch. So a context that has the dot without the
+/// version proves that it was replaced.</item>
 /// <item>Two replicas that cannot reach each other may each make a version of one request: twins. All replicas keep the same one, the
 /// latest. So the receipt of the twin that stays is the last to be cut, and last-write-wins would choose it too.</item>
 /// </list>

@@ -19,6 +19,9 @@ internal static partial class PlantedBug
     /// <summary>Of two versions of one write, each is withdrawn for the other.</summary>
     public const string TwinsWithdrawEachOther = "twins-withdraw-each-other";
 
+    /// <summary>A coordinator spreads the receipt of a version that its minter's store has refused.</summary>
+    public const string RefusedTwinSpreads = "refused-twin-spreads";
+
     /// <summary>A raise of N does not fill the last replica that it adds.</summary>
     public const string LastAddedNotFilled = "last-added-not-filled";
 

@@ -23,6 +23,27 @@ internal static class LateMintScenarios
         Adjust = static plan => plan with { Buckets = plan.Buckets.Add(Bucket, Plain) },
     };
 
+    /// <summary>A's store refuses versions that A has minted, and A then mints others of the same keys.</summary>
+    public static DirectedScenario Refused { get; } = new("refused-mints", RefuseAsync, PlantedBug.RefusedTwinSpreads)
+    {
+        Nodes = 5,
+        Adjust = Scenario.Adjust,
+    };
+
+    private static async Task RefuseAsync(Stage stage)
+    {
+        var (world, client) = (stage.World, new SimulatedClient(stage.World, SimulatedClient.NameOf(1)) { SendsKeys = true });
+        var keys = Enumerable.Range(0, Keys).Select(static i => new ObjectKey(Bucket, $"k{i}")).ToList();
+        await Task.WhenAll(keys.Select(key => client.GetAsync(key)));
+        stage.A.Disk.IsFull = true;
+        await Task.WhenAll(keys.Select(key => client.PutAsync(key)));
+        stage.A.Disk.IsFull = false;
+        await Task.WhenAll(keys.Select(key => client.PutAsync(key)));
+
+        await new FinalReads(world, [client]).RunAsync();
+        stage.Expect(world.History.Stored.Any(static stored => stored.HasFailed), "no version was refused");
+    }
+
     private static async Task RunAsync(Stage stage)
     {
         var (world, client) = (stage.World, new SimulatedClient(stage.World, SimulatedClient.NameOf(1)));

@@ -19,7 +19,7 @@ internal sealed partial class SimulatedClient
                 put.Key.Key, [.. operation.Value], null, ContextOf(put.Use, put.Known), put.Use == ContextUse.Absent, operation.Ttl))],
             Timeout: Random.Chance(Traits.OwnTimeoutShare) ? TimeSpan.FromMilliseconds(Random.Next(5, 500)) : null,
             Sloppy: operations[0].IsSloppy,
-            GeneratedKey: _sendsKeys ? $"bulk {operations[0].Id}" : null);
+            GeneratedKey: SendsKeys ? $"bulk {operations[0].Id}" : null);
         var answer = await _gateway.CallAsync(Random, Traits, coordinator => AskAsync(() => SendAsync(coordinator)), LearnAll, null);
         for (var i = 0; i < operations.Count; i++)
         {

@@ -20,7 +20,6 @@ internal sealed partial class SimulatedClient
     private readonly Dictionary<ObjectKey, List<Knowledge>> _known = [];
     private readonly Random _ttls;
     private readonly double _ttlShare;
-    private readonly bool _sendsKeys;
 
     public SimulatedClient(SimulatedWorld world, string name)
     {
@@ -34,7 +33,7 @@ internal sealed partial class SimulatedClient
         _ttls = Randomness.Stream(world.Plan.Seed, $"client {name} ttl");
         _ttlShare = _ttls.Pick([0, 0, 0.2, 0.6]);
         // In a third of the runs, all clients but one.
-        _sendsKeys = Randomness.Stream(world.Plan.Seed, "idempotency keys").Chance(1.0 / 3) && name != NameOf(2);
+        SendsKeys = Randomness.Stream(world.Plan.Seed, "idempotency keys").Chance(1.0 / 3) && name != NameOf(2);
         Buckets = [.. world.Plan.Buckets.Keys];
     }
 
@@ -45,6 +44,9 @@ internal sealed partial class SimulatedClient
     public Random Random { get; }
 
     public ClientTraits Traits { get; }
+
+    /// <summary>Whether its writes have idempotency keys.</summary>
+    public bool SendsKeys { get; init; }
 
     /// <summary>Operations started.</summary>
     public int Started { get; private set; }
@@ -178,7 +180,7 @@ internal sealed partial class SimulatedClient
             Value = kind == OperationKind.Put ? OperationValue.Create(id, bytes ?? Random.Next(_world.Plan.MaxValueBytes), Random) : [],
             Ttl = kind == OperationKind.Put ? NextTtl() : null,
             ContextUse = use,
-            HasKey = _sendsKeys && kind != OperationKind.Get,
+            HasKey = SendsKeys && kind != OperationKind.Get,
             IsSloppy = (isSloppy ?? Random.Chance(Traits.SloppyShare)) && bucket.Consistency != Consistency.Strong,
             Sibling = sibling,
             Context = use == ContextUse.Foreign ? CausalContext.Empty : known?.Seen ?? CausalContext.Empty,
