@@ -25,6 +25,7 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
 
     private readonly ConcurrentDictionary<ObjectKey, bool> _full = new();
     private readonly OperationLedger _ledger = new(reader, writer);
+    private readonly RemovedShares _removedShares = new(reader, writer, options, ids);
 
     private long Now => peers.Time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -162,6 +163,7 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
     {
         var (reads, done) = (WithReadsOfRemoval(target), 0);
         var removal = new CellOperation(CellOperationKind.Remove, id, 0, []);
+        var shares = new SortedSet<string>(StringComparer.Ordinal);
         var failure = await RemoveEachAsync(new(peers, reads, prefix, withContent: false), static (_, _) => true);
         // An earlier attempt may have left a tombstone on fewer than W disks, while a replica that was not asked still has the cell.
         if (failure is null && target.W.Count > 1)
@@ -171,7 +173,7 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
                 (found, answers) => !found.IsSame || found.Copies < Math.Min(target.W.Count, answers));
         }
 
-        return (failure, done);
+        return (failure ?? await _removedShares.TellFirstCellsAsync(reads, shares), done);
 
         async Task<RequestError?> RemoveEachAsync(CellPages pages, Func<FoundCell, int, bool> isDue)
         {
@@ -179,6 +181,7 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
             {
                 var (error, cells) = await pages.NextAsync();
                 if (error is not null) return error;
+                shares.UnionWith(cells.Select(static found => found.Cell.Path).Where(path => CellNames.IsShare(target.CellAt(path).Key)));
                 var writes = cells.Where(found => isDue(found, pages.Replicas!.Answers.Count)).Select(found =>
                     new CellWrite(found.Cell.Path, removal, found.IsSame && !pages.WithEnded ? found.Cell.Digest : null));
                 (error, var removed) = await WriteAsync(target, writes, written);

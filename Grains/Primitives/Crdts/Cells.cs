@@ -141,7 +141,7 @@ internal static class Cells
         ref CounterCell cell, CounterCell other, CounterIds? first, CellOperation operation, Dot dot, long seconds, TimeSpan remember)
     {
         var before = seconds - (long)Math.Ceiling(remember.TotalSeconds);
-        if (operation.Kind == CellOperationKind.Join) cell = cell.SumUp(before, first);
+        if (operation.Kind == CellOperationKind.Join) cell = cell.SumUp(before, first).WithPast(PastIdsOf(operation));
         else if (cell.Knows(operation.Id)) return WriteStatus.Stored;
         else if (operation.Kind == CellOperationKind.Remove) cell = cell.Without(operation.Id, seconds, first);
         // Others may not have heard of it: it is acknowledged once enough replicas have the cell that it is in.
@@ -151,6 +151,12 @@ internal static class Cells
         else if (cell.Plus(operation, dot, seconds, first, before) is { } sum) cell = sum;
         else return WriteStatus.NumberTooLarge;
         return WriteStatus.Stored;
+    }
+
+    private static ImmutableArray<PastId> PastIdsOf(CellOperation join)
+    {
+        var bytes = join.Value.AsSpan();
+        return bytes.IsEmpty ? [] : PastIds.Read(ref bytes);
     }
 
     private static T Join<T>(VersionSet set, bool isRemoval, T empty, Func<ReadOnlySpan<byte>, T> read, Func<T, T, T> join)
@@ -187,7 +193,7 @@ internal enum CellOperationKind : byte
     /// <summary>Removes what a cell holds, as far as its replica knows it.</summary>
     Remove = 3,
 
-    /// <summary>Joins versions that stand beside each other, and sums up old increments. What the cell comes to stays.</summary>
+    /// <summary>Joins versions that stand beside each other, and sums up old increments. It may bring ids that are over.</summary>
     Join = 4,
 }
 
@@ -195,7 +201,7 @@ internal enum CellOperationKind : byte
 /// <param name="Kind">What is done.</param>
 /// <param name="Id">The id of the client's operation: a cell takes each once.</param>
 /// <param name="Amount">What a counter rises by.</param>
-/// <param name="Value">A register's value; empty for others.</param>
+/// <param name="Value">A register's value, or the ids that a join brings to a counter's first cell; empty for others.</param>
 internal sealed record CellOperation(CellOperationKind Kind, ulong Id, long Amount, ImmutableArray<byte> Value)
 {
     private const byte Again = 0x80;

@@ -38,6 +38,9 @@ internal sealed record CounterCell(ImmutableArray<CounterPart> Parts, ImmutableA
     /// <summary>The old increments are summed up after one in 2 to the power of this.</summary>
     private const int SumUpBits = 5;
 
+    /// <summary>The first cell takes ids from removed shares until it has so many. Each increment in a share reads them all.</summary>
+    internal const int MaxPastIds = 4_096;
+
     /// <summary>The largest number that a cell may come to: the sum of all cells stays one that can be counted to.</summary>
     internal const long MaxNumber = 1L << 53;
 
@@ -186,6 +189,13 @@ internal sealed record CounterCell(ImmutableArray<CounterPart> Parts, ImmutableA
             Past = Past.RemoveAll(id => id.At < before && !Parts.Any(part => part.Entries.Any(entry => entry.Id == id.Id))),
         };
         return HasOldIncrements(before) ? kept.Sum(before, first) : kept;
+    }
+
+    /// <summary>The first cell with ids that are over in its shares, as far as it has room. Its own copies of them count no more.</summary>
+    public CounterCell WithPast(ImmutableArray<PastId> ids)
+    {
+        var room = MaxPastIds - Past.Length;
+        return this with { Past = PastIds.Union(Past, [.. ids.Where(id => PastIds.Has(Past, id.Id) || room-- > 0)]) };
     }
 
     /// <summary>Whether <see cref="SumUp"/> may have something to do.</summary>

@@ -31,6 +31,9 @@ internal static partial class PlantedBug
     /// <summary>The delete of a counter succeeds if it finds no count, although an earlier attempt has reached only one replica.</summary>
     public const string RemovalNotRepeated = "removal-not-repeated";
 
+    /// <summary>The delete of a busy counter does not tell the first cell which ids it has removed from the shares.</summary>
+    public const string FirstCellNotTold = "first-cell-not-told";
+
     /// <summary>A node on an old copy of its store keeps the versions that the cluster has reaped since.</summary>
     public const string OldStoreKeepsReaped = "old-store-keeps-reaped";
 

@@ -1,4 +1,5 @@
 using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
 using OrleansKv.Replicas;
 using OrleansKv.Simulation.Histories;
@@ -35,17 +36,13 @@ internal static class DeletionScenarios
     {
         var (world, key) = (stage.World, new ObjectKey(DataClients.Counters, "k"));
         var sender = new DataSender(world, World.Randomness.Stream(world.Plan.Seed, "data sender"));
-        var made = await world.AskAsync(
-            stage.A, (ICoordinatorGrain node) => node.PutBucketAsync(key.Bucket, DataClients.Buckets[key.Bucket], default));
-        stage.Expect(made is { Error: null }, "the bucket was not made");
-        await stage.PassAsync(1);
-        await stage.PauseRepairAsync();
+        await PrepareAsync(stage, key.Bucket);
 
         stage.Isolate(stage.B);
-        var increment = Add(DataAction.Increment);
+        var increment = Add(stage, DataAction.Increment, key);
         await sender.SendOnceAsync(stage.A, increment);
         stage.C.Disk.IsFull = true;
-        var delete = Add(DataAction.Delete);
+        var delete = Add(stage, DataAction.Delete, key);
         await sender.SendOnceAsync(stage.A, delete);
         stage.Expect(increment.IsDone && !delete.IsDone, "the increment failed, or the delete succeeded on one disk");
 
@@ -53,11 +50,48 @@ internal static class DeletionScenarios
         await stage.PassAsync(10);
         await sender.SendOnceAsync(stage.A, delete);
         stage.Expect(delete.IsDone, "the retry failed");
+    }
 
-        DataRecord Add(DataAction action)
-        {
-            world.History.Data.Add(new DataRecord(world.History.Data.Count, action, key, null, "", world.Now));
-            return world.History.Data[^1];
-        }
+    /// <summary>Only C takes an increment, in the first cell. Its retry counts in a share on A and B, where the delete finds it.</summary>
+    public static async Task RemovedShareAsync(Stage stage)
+    {
+        var (world, key) = (stage.World, new ObjectKey(DataClients.Counters, "k"));
+        var sender = new DataSender(world, World.Randomness.Stream(world.Plan.Seed, "data sender"));
+        await PrepareAsync(stage, key.Bucket);
+
+        stage.A.Disk.IsFull = stage.B.Disk.IsFull = true;
+        var retried = Add(stage, DataAction.Increment, key);
+        await sender.SendOnceAsync(stage.C, retried);
+        stage.Expect(!retried.IsDone, "the increment succeeded on one disk");
+        stage.Isolate(stage.C);
+        stage.A.Disk.IsFull = stage.B.Disk.IsFull = false;
+        await stage.PassAsync(10);
+
+        for (var i = 0; i < CounterCell.MaxEntries; i++) await sender.SendOnceAsync(stage.A, Add(stage, DataAction.Increment, key));
+        await sender.SendOnceAsync(stage.A, retried);
+        var delete = Add(stage, DataAction.Delete, key);
+        await sender.SendOnceAsync(stage.A, delete);
+        stage.Expect(retried.IsDone && delete.IsDone, "the retry or the delete failed");
+
+        stage.Isolate();
+        await stage.PassAsync(10);
+        var read = await world.AskAsync(stage.C, (ICoordinatorGrain node) => node.GetAsync(new GetRequest(key, 3, null), default));
+        stage.Expect(read is { Error: null, Siblings.IsEmpty: true }, "the deleted counter is back, or cannot be read");
+    }
+
+    private static async Task PrepareAsync(Stage stage, string bucket)
+    {
+        var made = await stage.World.AskAsync(
+            stage.A, (ICoordinatorGrain node) => node.PutBucketAsync(bucket, DataClients.Buckets[bucket], default));
+        stage.Expect(made is { Error: null }, "the bucket was not made");
+        await stage.PassAsync(1);
+        await stage.PauseRepairAsync();
+    }
+
+    private static DataRecord Add(Stage stage, DataAction action, ObjectKey key)
+    {
+        var records = stage.World.History.Data;
+        records.Add(new DataRecord(records.Count, action, key, null, "", stage.World.Now));
+        return records[^1];
     }
 }
