@@ -44,6 +44,30 @@ public sealed partial class RetriedWriteTests
     }
 
     [Fact]
+    public async Task The_deleted_counter_of_a_busy_field_ignores_a_late_first_attempt_and_counts_anew()
+    {
+        var key = await ValueOfAsync(DataType.Map);
+        for (var round = 0; round < 4; round++)
+            await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => UpdateAsync(key, Field("n", Increment(1)), id: null)));
+        var retried = Field("n", Increment(5));
+        Assert.Null(await UpdateAsync(key, retried, "id"));
+        Assert.Null(await UpdateAsync(key, DataOperation.ChangeMap([], ["n"]), id: null));
+
+        // What a replica would hold that had taken the first attempt, and missed everything since.
+        var cell = new ObjectKey(CellNames.BucketOf(key.Bucket), $"{CellNames.PrefixOf(key.Key)}mn\0c");
+        var first = new CellOperation(CellOperationKind.Increment, OperationId.Of(OperationIds.Of("id"), retried).Value, 5, []);
+        var (dot, now) = (new Dot(new("away", 1), 1), new HybridTimestamp(1));
+        var content = Cells.Apply(cell, VersionSet.Empty, null, first, dot, now, TimeSpan.FromMinutes(10)).Content!;
+        var late = new VersionSet(CausalContext.Empty.With(dot, now), [new(dot, now, content)]);
+        foreach (var home in await _kv.HomesAsync(key))
+            Assert.Equal(WriteStatus.Stored, await ReplicaOf(key, home).MergeAsync(new(cell, late, ConflictPolicy.Merge, 1)));
+
+        Assert.Empty(await _kv.ValuesAsync(key));
+        Assert.Null(await UpdateAsync(key, Field("n", Increment(2)), id: null));
+        Assert.Equal(["""{"n":2}"""], await _kv.ValuesAsync(key));
+    }
+
+    [Fact]
     public async Task The_order_of_elements_does_not_make_another_operation()
     {
         var key = await ValueOfAsync(DataType.Set);

@@ -29,6 +29,19 @@ public sealed class CounterCellTests
         Assert.Equal(6, CounterCell.Join(summed, joined).Total().Number);
     }
 
+    [Fact]
+    public void The_first_cell_ends_its_copies_of_what_shares_have_removed_and_takes_a_bounded_number_of_ids()
+    {
+        var late = Plus(Plus(CounterCell.Empty, 1, 5, "a"), 2, 7, "a");
+        var told = CounterCell.Empty.WithPast([new(1, 0)]);
+        Assert.Equal(7, CounterCell.Join(told, late).Total().Number);
+
+        var many = Enumerable.Range(10, 2 * CounterCell.MaxPastIds).Select(static id => (ulong)id);
+        var full = told.WithPast(PastIds.Of(many, 0));
+        Assert.Equal(CounterCell.MaxPastIds, full.Past.Length);
+        Assert.True(full.Knows(1));
+    }
+
     /// <summary>A replica died before it could answer, so that its coordinator had another one make the increment.</summary>
     [Fact]
     public void An_increment_that_was_made_again_counts_once_however_late_the_first_replica_comes_back()
