@@ -12,7 +12,8 @@ internal sealed class SiblingSearch(QuorumReader reader, ValueMerges merges, Dat
     private const string Remedy = "confirm the loss with --yes, ?discard=siblings or DiscardSiblings.";
 
     private static readonly RequestError Found = new RequestError(
-        KvErrorCode.BucketInUse, $"The bucket has keys with siblings, which conflict=lww would discard. Resolve them, or {Remedy}").NotDone();
+        KvErrorCode.BucketInUse,
+        $"The bucket has keys with siblings, which conflict=lww would discard. Resolve them, or {Remedy}").NotDone();
 
     private static readonly RequestError TooMany = new RequestError(
         KvErrorCode.BucketInUse,
