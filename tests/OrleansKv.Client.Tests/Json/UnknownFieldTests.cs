@@ -111,6 +111,13 @@ public sealed class UnknownFieldTests
                 static all => new() { Lines = [.. all.SelectMany(static doc => doc.Lines!).Distinct()] }));
     }
 
+    [Theory]
+    [InlineData("{'Price':{'Cents':100}}", "$.Price.Cents")]
+    [InlineData("{'Teams':[{'Users':[{'Id':1,'Name':'Ada'}]}]}", "$.Users")]
+    public void An_update_is_refused_if_its_read_has_lost_stored_state(string stored, string path) => Assert.Contains(
+        $"has lost what is stored at {path}.",
+        Assert.Throws<InvalidOperationException>(() => Update(stored, static doc => doc with { Note = "b" })).Message);
+
     private static JsonTypeInfo<Doc> Type
     {
         get
@@ -152,6 +159,15 @@ public sealed class UnknownFieldTests
         public SortedSet<User>? Sorted { get; init; }
 
         public Dictionary<string, Line>? Map { get; init; }
+
+        public Money? Price { get; init; }
+
+        public HashSet<Team>? Teams { get; init; }
+    }
+
+    private readonly struct Money(int amount)
+    {
+        public int Cents { get; } = amount;
     }
 
     private sealed class Team

@@ -59,6 +59,13 @@ internal sealed class Original
 
     private void Collect(JsonElement stored, ValueNode node)
     {
+        if (IsLost(stored, node))
+        {
+            throw new InvalidOperationException(
+                $"Nothing was stored, because the read has lost what is stored at {node.Path}. Give it a public setter or a constructor "
+                + "parameter. SetAsync replaces the whole value.");
+        }
+
         // What a getter computes is written anew.
         if (stored.ValueKind != node.Json.ValueKind || node.IsView) return;
         if (node.IsArray) CollectItems(stored, node);
@@ -78,6 +85,18 @@ internal sealed class Original
             isLeading = false;
         }
     }
+
+    /// <summary>Whether a member with state of its own was neither read nor restored, as in a struct or in an item of a set.</summary>
+    private static bool IsLost(JsonElement stored, ValueNode node) =>
+        node is { IsView: false, Member: { IsRead: false, Assign: not null, Alone: { } contract } } && stored.ValueKind switch
+        {
+            JsonValueKind.Null => false,
+            JsonValueKind.Array => stored.GetArrayLength() > 0 && node.Children.Count == 0,
+            JsonValueKind.Object => stored.GetPropertyCount() > 0 && node.Children.Count == 0 && node.Shape is { IsCollection: true },
+            // Another writer may spell the same value differently.
+            _ => !JsonElement.DeepEquals(stored, node.Json)
+                && !JsonElement.DeepEquals(JsonSerializer.SerializeToElement(stored.Deserialize(contract), contract), node.Json),
+        };
 
     /// <summary>The type has it, and did not write it: it is null, or has only a setter.</summary>
     private static bool IsKnown(string name, ValueNode node) => node.Shape is { } shape
