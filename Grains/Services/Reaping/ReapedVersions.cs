@@ -56,13 +56,15 @@ internal sealed class ReapedVersions(
         // A node that is starting does not know yet whether its own store is old or new.
         if (!completeness.Comparing.IsCompleted || (completeness.LostDisk is null && !completeness.IsOld))
             return new(ExchangeStatus.BucketUnknown, false, [], []);
-        var isWitness = !completeness.IsOld && !(completeness.LostDisk == true && completeness.IsRefilling);
         using var held = await indexes.WatchAsync(keys.Select(static key => key.Key));
         ImmutableArray<ulong> same = [.. keys.Where(held.Holds).Select(static key => key.Key)];
         var others = ImmutableArray.CreateBuilder<KeyVersions>();
         foreach (var (key, _) in keys.Where(key => !held.Holds(key)).Select(key => held.Find(key.Key)).OfType<StoredKey>().ToList())
             if (await replica.Reads.ReadSoundAsync(key) is { } set)
                 others.Add(new(key, DeletedCounts.IsCounter(key) ? set : set.WithoutValues()));
+        // After the reads, which may have found damage. A replica that has lost keys cannot say that they were reaped.
+        var mayLackKeys = completeness.IsRefilling && completeness.FilledUpTo(Range, ringVersion, RecordKinds.Plain) < int.MaxValue;
+        var isWitness = !completeness.IsOld && !mayLackKeys;
         // By a newer ring, a hand-over may have dropped keys meanwhile.
         return new(check.IsCurrent(ringVersion) ? ExchangeStatus.Ok : ExchangeStatus.StaleRing, isWitness, same, others.DrainToImmutable());
     }

@@ -169,6 +169,26 @@ public sealed class OldCopyTests
         Assert.All(Enumerable.Range(0, Keys), key => Assert.True(Shows(kv, 2, "single", key, 1)));
     });
 
+    [Fact]
+    public Task A_replica_with_a_damaged_log_cannot_say_that_a_key_was_reaped() => RunAsync(3, kv =>
+    {
+        Fill(kv);
+        kv.MakeBucket("pair", Scenario.Plain with { N = 2 });
+        var shared = Enumerable.Range(0, 100).Where(key => !kv.Place("pair", key).Nodes[..2].Contains(2)).ToList();
+        foreach (var key in shared) kv.Write(0, Scenario.Put("pair", key) with { Value = [.. new byte[4_000]] });
+        var snapshot = kv.Nodes[0].Disk.TakeSnapshot();
+        DeleteAndReap(kv);
+        kv.Nodes[0].Kill();
+        kv.Nodes[1].Kill();
+        var disk = kv.Nodes[1].Disk;
+        for (var flips = 0; flips < 40; flips++) disk.FlipBit();
+        disk.Index = new();
+        kv.Run(kv.Nodes[1].StartAsync);
+        Revert(kv, (0, snapshot));
+        kv.Pass(100);
+        Assert.All(shared, key => Assert.True(Shows(kv, 2, "pair", key, 2)));
+    });
+
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
