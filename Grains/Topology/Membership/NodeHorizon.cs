@@ -121,7 +121,10 @@ internal sealed class NodeHorizon(
     {
         var wasBehind = _state.IsBehind;
         _state = _state with { Reached = horizon };
-        if (_state.IsBehind && !wasBehind && !_mayHoldKeys && (!ring.Snapshot.Contains(silo.Name) || UnawarePeer is null))
+        // A node that joins was no member when an earlier ring's horizon was promised, and peers hear of that one by one.
+        var hadNoPart = !ring.Snapshot.Contains(silo.Name)
+            || (ring.Snapshot.IsMoving && horizon.Number < ReapHorizon.StartOf(ring.Snapshot.Version));
+        if (_state.IsBehind && !wasBehind && !_mayHoldKeys && (hadNoPart || UnawarePeer is null))
             _state = _state with { Promised = horizon.Number };
         if (_state.IsBehind) completeness.WithholdAll();
         Change(_state.IsBehind && !wasBehind ? _state with { LastOldEpoch = _epoch } : _state);
