@@ -16,7 +16,7 @@ namespace OrleansKv.Ring;
 /// </summary>
 internal sealed class RingChanges(
     RingAgreement agreement, CurrentRing ring, Peers peers, VersioningOptions versioning, IMemberStates members, HandoffOptions handoff,
-    BucketRaises raises, IOptions<ClusterOptions> cluster, Random random, ILogger logger)
+    BucketRaises raises, ClusterCatalog catalog, IOptions<ClusterOptions> cluster, Random random, ILogger logger)
 {
     private static readonly TimeSpan AskTime = TimeSpan.FromSeconds(2);
 
@@ -142,8 +142,13 @@ internal sealed class RingChanges(
         if (!changes.Any(static change => change.GivesUp)) return [];
         List<string> nodes = [.. ring.Snapshot.Nodes.Where(node => peers.StandingOf(node) < Standing.Away)];
         var summaries = await peers.AskAllAsync(nodes, static (IAntiEntropyGrain node) => node.GetSummaryAsync(), AskTime);
-        return [.. nodes.Where(node =>
+        HashSet<string> suspects = [.. nodes.Where(node =>
             summaries.TryGetValue(node, out var summary) ? summary.Transfer?.Refilling == true : peers.IsReachable(node))];
+        if (suspects.Count == 0) return suspects;
+        // A new founder reports the same until most of the others have met it, although it has lost nothing.
+        var reach = await catalog.SyncAsync(peers.Time.GetUtcNow() + AskTime, waitsForAll: true);
+        suspects.ExceptWith(reach.Nodes.Except(reach.Refilling));
+        return suspects;
     }
 
     private string NewId() => $"plan-{_random.NextInt64(0, 1L << 40):x10}";
