@@ -80,7 +80,7 @@ internal sealed record RestoreReceipt
 
     /// <summary>From a check of the whole cluster: the marks of earlier restores. Null if the cluster cannot remember any.</summary>
     [Id(7), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public string[]? Marks { get; init; }
+    public ImmutableArray<string>? Marks { get; init; }
 }
 
 /// <summary>A bucket whose records were left out, while the others were stored.</summary>

@@ -163,10 +163,10 @@ public sealed class DistributedCacheTests(CacheCluster cluster)
 
         var refusal = await Assert.ThrowsAsync<KvException>(() => host.SetAsync(_key, [1], Forever));
 
-        Assert.Contains($"kv bucket {bucket} conflict=lww", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"kv bucket {bucket} conflict=lww --yes", refusal.Message, StringComparison.Ordinal);
         Assert.Equal(before, await cluster.Client.GetBucketAsync(bucket));
         Assert.Equal(2, (await cluster.Client.GetAsync(bucket, "cart")).Siblings.Length);
-        await cluster.Client.PutBucketAsync(bucket, before with { Conflict = ConflictPolicy.LastWriteWins });
+        await cluster.Client.PutBucketAsync(bucket, before with { Conflict = ConflictPolicy.LastWriteWins, DiscardSiblings = true });
         await host.SetAsync(_key, [1], Forever);
     }
 

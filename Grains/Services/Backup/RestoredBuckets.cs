@@ -98,8 +98,8 @@ internal sealed class RestoredBuckets(Peers peers, ClusterCatalog catalog, Bucke
             : null);
     }
 
-    private static string[]? MarksOf(CatalogState state) =>
-        state.Version == 0 || state.Level >= FeatureLevel.PeerProof ? state.Restores ?? [] : null;
+    private static ImmutableArray<string>? MarksOf(CatalogState state) =>
+        state.Version == 0 || state.Level >= FeatureLevel.PeerProof ? [.. state.Restores ?? []] : null;
 
     private static RequestError Refusal(BucketRecord bucket, string reason) =>
         RequestRules.Invalid($"The bucket '{bucket.Name}' cannot be restored to this cluster: {reason}");

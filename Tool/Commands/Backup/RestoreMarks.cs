@@ -15,14 +15,14 @@ internal sealed class RestoreMarks(string origin, IEnumerable<string> editions, 
     public byte[] Write() => Encoding.ASCII.GetBytes(string.Join('\n', MarksOf(selection).Take(MostEditions)));
 
     /// <summary>Whether an earlier restore took the same keys of the same backup, or more.</summary>
-    public bool AreAmong(string[] known)
+    public bool AreAmong(ImmutableArray<string> known)
     {
         RestoreSelection[] covering = selection.NewName is null ? [selection, new(selection.Bucket), new()] : [selection];
         return covering.SelectMany(MarksOf).Any(known.Contains);
     }
 
     /// <summary>Whether an earlier restore took this bucket of the same backup.</summary>
-    public bool HaveBucket(string[] known, string bucket) => MarksOf(new(bucket)).Any(known.Contains);
+    public bool HaveBucket(ImmutableArray<string> known, string bucket) => MarksOf(new(bucket)).Any(known.Contains);
 
     /// <summary>A copy under an unused name needs no consent, so its mark must not let access keys in.</summary>
     private IEnumerable<string> MarksOf(RestoreSelection keys) =>

@@ -91,7 +91,7 @@ internal sealed class RestoreRun(RestoreSource source, RestoreSelection selectio
         buckets.Select(static each => each.ToObject()).Chunk(BucketsPerRequest).Select(static some => Encode(some));
 
     /// <summary>A sentence if the restore would mix the data of two clusters. A copy under an unused name mixes nothing.</summary>
-    private async Task<string?> FindForeignDataAsync(RestoreMarks marks, string[]? known, CancellationToken cancellationToken)
+    private async Task<string?> FindForeignDataAsync(RestoreMarks marks, ImmutableArray<string>? known, CancellationToken cancellationToken)
     {
         if (!_hadKeys || IsOwnBackup || (selection.NewName is not null && !WithAccessKeys)) return null;
         // A new cluster may be filled bucket by bucket.

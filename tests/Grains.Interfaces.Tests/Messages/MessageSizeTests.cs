@@ -6,6 +6,7 @@ using OrleansKv.Backup;
 using OrleansKv.Changes;
 using OrleansKv.Coordination;
 using OrleansKv.Listing;
+using OrleansKv.Reaping;
 using OrleansKv.Redis;
 using OrleansKv.Replicas;
 using OrleansKv.Transactions;
@@ -43,6 +44,7 @@ public sealed class MessageSizeTests
         new MergeCommand(Key, Set, ConflictPolicy.Siblings, 1),
         new ReadReply(ReadStatus.Found, Set),
         new FetchReply(ExchangeStatus.Ok, 1, [new KeyVersions(Key, Set)]),
+        new RecallReply(ExchangeStatus.Ok, true, [], [new KeyVersions(Key, Set)]),
         new HeldNames(ExchangeStatus.Ok, Content.Value, true, 1),
         new ValuePage(null, [new ListedKey("key", [Content])], null),
         new ChangePage(null, [new Change("key", false, [Content])], null, false),
@@ -107,6 +109,7 @@ public sealed class MessageSizeTests
         JournalReply journal => journal.Entries!.Value,
         HeldState held => ValueIn(held.Reply),
         FetchReply fetched => fetched.Versions[0].Set.Siblings[0].Content.Value,
+        RecallReply recalled => recalled.Others[0].Set.Siblings[0].Content.Value,
         _ => throw new ArgumentException($"Not a message with a value: {message}.", nameof(message)),
     };
 }

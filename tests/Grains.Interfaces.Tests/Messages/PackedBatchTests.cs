@@ -31,6 +31,7 @@ public sealed class PackedBatchTests
     }
 
     /// <summary>Nodes of two releases exchange these bytes. Another layout needs a new feature level.</summary>
+    /// <remarks>Rare members are written by Orleans, which skips unknown fields. A new field there changes only this hash.</remarks>
     [Fact]
     public void The_layout_of_each_kind_stays_the_same()
     {
@@ -39,7 +40,7 @@ public sealed class PackedBatchTests
             .SelectMany(static name => Enumerable.Repeat(Kinds.Single(kind => kind.Name == name), 10));
         using var packer = new BatchPacker(Wire);
         var bytes = packer.Pack(BatchOf([.. kinds.Select(kind => (LinkMessage)Make(kind, random, false, isReleased: true)!)]));
-        Assert.Equal("5ECFC139D9151BF0", Convert.ToHexString(SHA256.HashData(bytes))[..16]);
+        Assert.Equal("296BF088C2901635", Convert.ToHexString(SHA256.HashData(bytes))[..16]);
     }
 
     [Fact]
@@ -101,7 +102,7 @@ public sealed class PackedBatchTests
     }
 
     private static bool IsNew(FieldInfo field) =>
-        field.FieldType == typeof(WriteId) || field.Name is "_receipts" or "<IsTransaction>k__BackingField";
+        field.FieldType == typeof(WriteId) || field.Name is "_receipts" or "<Parted>k__BackingField" or "<IsTransaction>k__BackingField";
 
     private static bool IsRequired(FieldInfo field) => new NullabilityInfoContext().Create(field).ReadState == NullabilityState.NotNull;
 
