@@ -130,7 +130,9 @@ public sealed class LimitTests
         var replies = new List<string>();
         while (replies.Count < 1_502) replies.Add((await client.ReadAsync()).Split(' ', '\r')[0]);
 
-        Assert.Equal([":1", "$30000", "-UNKNOWN", ":2"], replies.Distinct());
+        Assert.Equal((":1", ":2"), (replies[0], replies[^1]));
+        // Which replies are dropped depends on how many the socket had taken.
+        Assert.Equal(["-UNKNOWN"], replies[1..^1].Except(["$30000"]));
     }
 
     [Fact, Trait("Part", "slow")]
