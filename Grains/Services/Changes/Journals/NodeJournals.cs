@@ -65,7 +65,10 @@ internal sealed class NodeJournals(
     {
         if (Find(key.Bucket) is not { } journal) return null;
         if (cause == CommitCause.Removal && JournalEntry.NextExpiry(key, set, after: 0) == 0) return null;
-        var isFirstCopy = held is { IsNothing: true } && (cause == CommitCause.Exchange || IsAcceptedAgain(set));
+        // What is held is unknown while another commit of the key is in flight, such as the copy itself.
+        var isFirstCopy = cause == CommitCause.Exchange
+            ? held is { IsNothing: true }
+            : held is null or { IsNothing: true } && IsAcceptedAgain(set);
         if (isFirstCopy && firstCopies.IsUnderWay(range, journal.Head)) return null;
         if (held is not null && set.IsRegister() && ShowsSame(held, set)) return null;
         var now = JournalEntry.NumberAt(time.GetUtcNow());
