@@ -76,7 +76,8 @@ public sealed partial class ReplicationTests(TwoRegions regions) : IClassFixture
         await _large.RunAsync("put blind secret v");
         var key = _small.FileWith(await _large.RunAsync($"keys add blind {Rights}"));
         var add = $"replicate add blind --to {_large.Url} --buckets blind,blind-locks --to-key-file {key}";
-        await _small.RunAsync(add, "replicate wait blind", "replicate remove blind", add, "replicate wait blind");
+        // The grace of these regions is so short that it may pass between two commands.
+        await _small.RunAsync(add, "replicate wait blind", "replicate remove blind", $"{add} --allow-revive", "replicate wait blind");
         Assert.Equal(["v", "v"], await _large.GetAsync("blind k", "blind-locks k"));
 
         await Task.WhenAll(
