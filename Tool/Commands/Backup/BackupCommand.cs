@@ -160,21 +160,16 @@ internal sealed class BackupCommand
         isStream |= target == StandardStreams.Dash || (data is null && target.EndsWith(".kvb", StringComparison.Ordinal));
         if (isStream && data is not null)
             throw Misuse("With --data, TARGET must be a directory, and the options for one file do not apply. For one file, use --url.");
-        var door = doors.Read(parsed, readsVariable: false);
-        var variable = hasUrl || hasPort ? "" : Environment.GetEnvironmentVariable(ClusterUrl.Variable) ?? "";
-        var namesCluster = hasUrl || hasPort || variable.Length > 0;
-        // Earlier releases ignored the variable, so a wrong one must not fail a copy of named directories.
-        string? wrongVariable = null;
-        var ambient = variable.Length > 0 ? ClusterUrl.Read(variable, ClusterUrl.Variable, why => wrongVariable = why) : null;
-        door = door with { Url = ambient ?? door.Url };
-        if (wrongVariable is not null && data is null) throw Misuse(wrongVariable);
+        var door = doors.Read(parsed);
+        var hasVariable = !hasUrl && !hasPort && ClusterUrl.OfVariable() is not null;
+        var namesCluster = hasUrl || hasPort || hasVariable;
         if (!isStream && (data is not null || !namesCluster || DirectoryBackup.HasUsualData))
         {
             var copy = await DirectoryBackup.PrepareAsync(data, door, cancellationToken);
             // Data that merely lies here stands for a named cluster only if it is all of that cluster's.
             if (data is not null || !namesCluster || copy.IsWholeCluster)
             {
-                if (copy.CheckOwner(isDataNamed: data is not null, hasUrl, hasPort, hasVariable: ambient is not null) is { } warning)
+                if (copy.CheckOwner(isDataNamed: data is not null, hasUrl, hasPort, hasVariable) is { } warning)
                     await _error.WriteLineAsync(warning);
                 return await copy.RunAsync(new DirectoryInfo(target), _output, cancellationToken);
             }

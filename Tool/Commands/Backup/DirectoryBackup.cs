@@ -46,7 +46,7 @@ internal sealed class DirectoryBackup
     public static bool HasUsualData => UsualData.Count(static path => StoresIn(new DirectoryInfo(path)).Count > 0) == 1;
 
     /// <summary>True if a cluster answers, and the data is not its own.</summary>
-    public bool IsOfOtherCluster { get; private set; }
+    private bool IsOfOtherCluster { get; set; }
 
     /// <summary>True if a cluster answers, runs on the data, and has no other node.</summary>
     public bool IsWholeCluster => IsOfRunningCluster && Members.TrueForAll(_names.Contains!);
@@ -82,14 +82,13 @@ internal sealed class DirectoryBackup
     {
         var place = _sources is [var only] ? only : Path.GetDirectoryName(_sources[0]);
         var cluster = $"The cluster on {_door.Place}{(hasVariable ? $" ({ClusterUrl.Variable})" : "")}";
-        var advice = IsOfOtherCluster && (hasUrl || (hasPort && _isInUse)) ? "that belongs to another cluster"
-            : _needsKey && hasUrl && !_isInUse ? "no node runs on it. To check whose it is, give an administrator's key with --key-file"
+        var hasAddress = hasUrl || hasVariable;
+        var advice = IsOfOtherCluster && (hasAddress || (hasPort && _isInUse)) ? "that belongs to another cluster"
+            : _needsKey && hasAddress && !_isInUse ? "no node runs on it. To check whose it is, give an administrator's key with --key-file"
             : !isDataNamed && !_isInUse && HasSameNames ? "say with --data which is meant" : null;
         if (advice is not null) throw new CommandException($"{cluster} does not use the data in {place}: {advice}. {OverNetwork}");
-        // Earlier releases ignore the variable here, so a job may have it set for other commands.
-        if (IsOfOtherCluster && hasVariable) return $"Warning: {cluster} is not backed up. The data in {place} belongs to another cluster.";
         var reason = _needsKey ? "needs an administrator's key (--key-file)" : "does not answer";
-        return _answer is null && (hasUrl || hasVariable)
+        return _answer is null && hasAddress
             ? $"Warning: {cluster} {reason}. This copies {place} without checking that it is that cluster's data."
             : null;
     }

@@ -52,10 +52,9 @@ internal sealed class DoorOptions
     }
 
     /// <summary>What they say.</summary>
-    /// <remarks><paramref name="readsVariable"/>: false if the caller sees to <c>KV_URL</c> itself.</remarks>
     /// <exception cref="CommandException">There is something else in the place of the address or the access key.</exception>
-    public Door Read(ParseResult parsed, bool readsVariable = true) => new(
-        (HasOnlyPort(parsed) ? null : parsed.GetValue(_url) ?? (readsVariable ? ClusterUrl.OfVariable() : null))
+    public Door Read(ParseResult parsed) => new(
+        (HasOnlyPort(parsed) ? null : parsed.GetValue(_url) ?? ClusterUrl.OfVariable())
             ?? Door.OnPort(_port is null ? Door.UsualPort : parsed.GetValue(_port)).Url,
         parsed.GetValue(_authority),
         ToolKey.Read(parsed.GetValue(_keyFile)))

@@ -93,10 +93,14 @@ public sealed partial class ClusterBackupTests : IDisposable
 
         Assert.Contains("another cluster", await RunAsync(1, [.. command, "--url", other.Url]));
         Directory.Delete(Target, recursive: true);
-        var job = new ChildProgram(["dotnet", typeof(KvCommandLine).Assembly.Location, .. command]);
-        job.Environment["KV_URL"] = other.Url;
-        var (code, _, error) = await job.RunAsync();
-        Assert.Equal((0, true), (code, error.Contains("is not backed up")));
+        foreach (var (variable, expected, reason) in new[] { (other.Url, 1, "another cluster"), ("ftp://wrong", 2, "KV_URL must be") })
+        {
+            var job = new ChildProgram(["dotnet", typeof(KvCommandLine).Assembly.Location, .. command]);
+            job.Environment["KV_URL"] = variable;
+            var (code, _, error) = await job.RunAsync();
+            Assert.Contains(reason, error);
+            Assert.Equal((expected, false), (code, Path.Exists(Target)));
+        }
     }
 
     [Fact]
