@@ -26,7 +26,7 @@ public sealed class RdbReaderTests
                 var reader = Open(bytes, 2_000);
                 foreach (var (_, _, value, _) in reader.ReadFile())
                     if (value.MediaType is { } type) CollectionFormat.OffsetsOf(CollectionFormat.TypeOf(type), value.Bytes!);
-                var isVouchedFor = !reader.HasCommands && !reader.Warnings.Exists(static warning => warning.Contains("no checksum"));
+                var isVouchedFor = !reader.HasCommands && reader.HasChecksum;
                 if (isVouchedFor) Assert.Contains(samples, sample => sample.SequenceEqual(bytes));
                 return true;
             }
@@ -111,7 +111,7 @@ public sealed class RdbReaderTests
 
     internal static string PathOf(string release) => RepositoryFiles.PathOf($"tests/Redis.Tests/Import/Dumps/{release}.rdb.gz");
 
-    private static byte[] FileOf(string header, string records) =>
+    internal static byte[] FileOf(string header, string records) =>
         [.. Encoding.ASCII.GetBytes(header), .. Convert.FromHexString(records.Replace(" ", "")), 0xFF, .. new byte[8]];
 
     private static RdbReader Open(byte[] bytes, int maxValueBytes = 1 << 20, long now = 0) =>

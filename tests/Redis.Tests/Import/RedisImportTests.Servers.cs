@@ -70,6 +70,16 @@ public sealed partial class RedisImportTests
     }
 
     [Fact]
+    public async Task A_scan_names_search_indexes_and_says_if_it_may_not_see_functions()
+    {
+        // ROLE stands in for the search module's command: it also takes no argument, and answers an array.
+        using var source = new SourceServer("--rename-command ROLE FT._LIST");
+        source.Run("SET a 1; ACL SETUSER alice on >secret ~* +@read");
+        Assert.Contains("search index 'master' is left out", await target.ImportAsync(1, $"{source.Url} --scan"));
+        Assert.Contains("FUNCTION LIST", await target.ImportAsync(0, $"redis://alice:secret@127.0.0.1:{source.Port}/0 --scan"));
+    }
+
+    [Fact]
     public async Task A_replica_without_a_link_to_its_primary_fails_the_import()
     {
         using SourceServer primary = new(), replica = new();

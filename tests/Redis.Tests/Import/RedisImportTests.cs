@@ -29,7 +29,7 @@ public sealed partial class RedisImportTests(ImportTarget target) : IClassFixtur
         using var source = new SourceServer(settings);
         var file = source.Fill().Save();
         var said = await target.ImportEqualAsync(source, file);
-        Assert.Matches("(?s)name=lib' is left out.*it is a stream.*1 HyperLogLog", said);
+        Assert.Matches("(?s)it is a stream.*1 HyperLogLog.*name=lib' is left out", said);
         Assert.Equal(settings == Plain, said.Contains("no checksum"));
         Assert.Contains("\n0 written", await target.ImportAsync(1, file));
     }
@@ -100,6 +100,36 @@ public sealed partial class RedisImportTests(ImportTarget target) : IClassFixtur
         Assert.Equal(":3; *1 $3 old; +OK; $1 1", await target.RunAsync("DBSIZE; LRANGE list 0 -1; SELECT 19; GET last"));
         using var http = new HttpClient();
         Assert.Contains("\"n\":3", await http.GetStringAsync($"{target.Cluster.Url}/v1/buckets/db19"));
+    }
+
+    [Fact]
+    public async Task Functions_fail_an_import_unless_a_partial_one_is_asked_for()
+    {
+        using var source = new SourceServer();
+        source.Run("SET a 1").Call("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('f', function() return 1 end)");
+        foreach (var from in new[] { source.Save(), source.Url, $"{source.Url} --scan" })
+        {
+            await target.FlushAsync();
+            Assert.Matches("lib' is left out.*Add --partial", await target.ImportAsync(1, $"{from} --dry-run"));
+            Assert.Contains("1 written, 1 not imported", await target.ImportAsync(1, from));
+            Assert.Matches("warning: .*lib' is left out", await target.ImportEqualAsync(source, $"{from} --partial"));
+        }
+    }
+
+    [Theory]
+    [InlineData("f7 810102030405060708 02 02  00", null)]
+    [InlineData("f7 810102030405060708 02 01  02 00 01 00 00", null)]
+    [InlineData("f7 810102030405060708 02 02  02 00 02 01 00", "outside of keys")]
+    [InlineData("f7 810102030405060708 02 02  05 0178 00", "outside of keys")]
+    [InlineData("f3 01 61626364 02 05 00", "attached to keys")]
+    public async Task Data_of_a_module_fails_an_import_but_an_unused_module_does_not(string records, string? omitted)
+    {
+        var file = RdbReaderTests.FileOf("REDIS0013", $"{records}  00 016b 0176");
+        var said = await target.ImportAsync(omitted is null ? 0 : 1, "-", new MemoryStream(file));
+        if (omitted is null) Assert.DoesNotContain("left out", said);
+        else Assert.Contains($"{omitted} is left out. Add --partial", said);
+        Assert.Equal("$1 v", await target.RunAsync("GET k"));
+        await target.ImportAsync(0, "- --partial", new MemoryStream(file));
     }
 
     [Fact]

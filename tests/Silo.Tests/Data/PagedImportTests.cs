@@ -34,6 +34,26 @@ public sealed class PagedImportTests(ExportImportTests.Clusters clusters) : ICla
             clusters.Into.Url, File.ReadAllBytes(page), isTerminal: false, ["import", .. arguments, "--bucket", bucket]);
     }
 
+    [Theory]
+    [InlineData("items", "{'Items':[{'id':{'N':'1'},'s':{'N':'?'}}]}", "id,s")]
+    [InlineData("documents", "{'_id':?,'id':1}", "_id")]
+    public async Task Different_records_with_one_key_fail_the_import_even_in_different_files(string bucket, string file, string unique)
+    {
+        var (first, second) = (Save("1.json", file.Replace('?', '1')), Save("2.json", file.Replace('?', '2')));
+        Assert.Contains("1 record(s) are left out", await ImportAsync(1, first, second, "--dry-run"));
+        Assert.Contains("1 record(s) are left out", await ImportAsync(1, first, second, first));
+        await ImportAsync(0, first, first);
+        await ImportAsync(0, first, second, "--partial");
+        await ImportAsync(0, first, second, "--key-column", unique);
+
+        async Task<string> ImportAsync(int exitCode, params string[] arguments)
+        {
+            var import = await CommandRun.RunAsync(clusters.Into.Url, [], isTerminal: false, ["import", .. arguments, "--bucket", bucket]);
+            Assert.True(import.Code == exitCode, import.Error);
+            return import.Error;
+        }
+    }
+
     [Fact]
     public async Task A_pipe_that_is_larger_than_memory_should_hold_is_read_twice()
     {

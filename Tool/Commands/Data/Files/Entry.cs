@@ -20,6 +20,9 @@ internal sealed record Entry(string Bucket, string Key, ImmutableArray<EntryValu
     /// <summary>The Redis key that it was made of, with its exact expiry; null for other sources.</summary>
     public RedisKey? Origin { get; init; }
 
+    /// <summary>A hash that tells the records of a database apart, even if they get the same key; null for other sources.</summary>
+    public ulong? RecordId { get; init; }
+
     /// <summary>Whether this is no key but the properties of its bucket.</summary>
     public bool IsProperties => Key.Length == 0 && Values is [{ ContentType: PropertiesType }];
 

@@ -87,7 +87,13 @@ internal sealed class JsonRecords(EntryFile how)
     private Entry EntryOf(JsonElement record)
     {
         var bucket = how.Bucket ?? _table ?? throw EntryFile.NoBucket();
-        if (_source == JsonSource.Plain) return PlainEntryOf(bucket, record);
+        if (_source == JsonSource.Plain)
+        {
+            // A user who names the keys' field has chosen what counts as the same record.
+            var id = how.KeyColumn is null && record.TryGetProperty(MongoJson.Id, out var field) ? HashOf(field) : default(ulong?);
+            return PlainEntryOf(bucket, record) with { RecordId = id };
+        }
+
         if (_source is JsonSource.Consul or JsonSource.Etcd)
         {
             var key = _source == JsonSource.Consul ? KeyOf(record, "key") : ValueText.Of(Base64Of(record, "key"));
@@ -108,7 +114,8 @@ internal sealed class JsonRecords(EntryFile how)
         _hasTags ??= item.EnumerateObject().Any(static field => DynamoJson.IsAttribute(field.Value)) || item.GetPropertyCount() == 0;
         using var plain = _hasTags.Value ? JsonDocument.Parse(DataConsole.JsonOf(json => DynamoJson.WriteItem(json, item))) : null;
         var record = plain?.RootElement ?? item;
-        var (entry, hash) = (PlainEntryOf(bucket, record), XxHash3.HashToUInt64(JsonMarshal.GetRawUtf8Value(record)));
+        var hash = HashOf(record);
+        var entry = PlainEntryOf(bucket, record) with { RecordId = hash };
         // Items that share a partition key are close together. Pages that overlap have the same item twice.
         if (_recentItems.Count == MaxRecentKeys) _recentItems.Clear();
         if (_recentItems.TryAdd((bucket, entry.Key), hash) || _recentItems[(bucket, entry.Key)] == hash) return entry;
@@ -143,6 +150,8 @@ internal sealed class JsonRecords(EntryFile how)
         Warn?.Invoke($"The keys come from the field '{usual}', not from '{MongoJson.Id}'. Choose with --key-column.");
         return [usual];
     }
+
+    private static ulong HashOf(JsonElement value) => XxHash3.HashToUInt64(JsonMarshal.GetRawUtf8Value(value));
 
     private static string KeyOf(JsonElement record, string name) =>
         KeyTextOf(record, name) is { Length: > 0 and <= RequestRules.MaxKeyBytes } key ? key : throw new JsonException(

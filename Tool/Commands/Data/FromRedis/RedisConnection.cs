@@ -38,6 +38,9 @@ internal sealed record RedisReply(RdbString Value, RedisReply[] Items, string? E
     public string Text => Value.Text;
 
     public long? Number => long.TryParse(Value.Bytes, CultureInfo.InvariantCulture, out var number) ? number : null;
+
+    /// <summary>Of a map, which RESP2 sends as an array of names and values.</summary>
+    public RedisReply? FieldOf(string name) => Items.SkipWhile(item => item.Text != name).ElementAtOrDefault(1);
 }
 
 /// <summary>

@@ -12,6 +12,9 @@ internal sealed partial class RedisScan(RedisConnection server, ImportLimits lim
 
     private long _selected;
 
+    /// <summary>Complete after the last key.</summary>
+    public Omissions Omissions { get; } = new();
+
     /// <summary>Whether an error of SELECT says that there is no such database.</summary>
     public static bool IsBeyondLastDatabase(string error) => LastDatabase().IsMatch(error);
 
@@ -25,6 +28,16 @@ internal sealed partial class RedisScan(RedisConnection server, ImportLimits lim
         while (_selected < MostDatabases && (error = server.Call("SELECT", $"{_selected + 1}").Error) is null) _selected++;
         return IsBeyondLastDatabase(error ?? "") ? [.. Enumerable.Sequence(0, _selected, 1)] : throw new CommandException(
             "Neither INFO nor SELECT tells which databases the server has. Allow one of them, or name a database in the URL, as /0.");
+    }
+
+    /// <summary>Asks for what a snapshot would show besides keys. Returns false if the user may not see the functions.</summary>
+    public bool FindOmissions()
+    {
+        // Modules have no common command for their data. A server without the search module answers an error, which has no items.
+        foreach (var index in server.Call("FT._LIST").Items) Omissions.Add($"The search index '{index.Text}' is left out.");
+        var libraries = server.Call("FUNCTION", "LIST");
+        foreach (var library in libraries.Items) Omissions.AddLibrary(library.FieldOf("library_name")?.Text ?? "");
+        return libraries.Error?.StartsWith("NOPERM", StringComparison.Ordinal) != true;
     }
 
     public IEnumerable<RedisKey> Read(List<long> databases)
@@ -88,7 +101,7 @@ internal sealed partial class RedisScan(RedisConnection server, ImportLimits lim
         if (line[0] == '-') return Unread("DUMP", line[1..]);
         if (RedisConnection.LengthOf(line, '$') is not (>= 0 and var length)) return default;
         var input = new RdbInput(server.Input, length, cancellationToken);
-        var value = new RdbReader(input, limits.MaxValueBytes, clock()).ReadDump();
+        var value = new RdbReader(input, limits.MaxValueBytes, clock()) { Omissions = Omissions }.ReadDump();
         input.Skip(length - input.Position);
         return value;
     }

@@ -21,7 +21,7 @@ internal sealed class RedisShards
     public void Note(RedisConnection server, RedisUrl url)
     {
         // No ACL can forbid HELLO.
-        var mode = server.Call("HELLO", "2").Items.SkipWhile(static item => item.Text != "mode").ElementAtOrDefault(1)?.Text;
+        var mode = server.Call("HELLO", "2").FieldOf("mode")?.Text;
         if (mode == "sentinel") throw new CommandException("This is a Sentinel, which has no keys. Name the primary that it watches.");
         // Such a replica refuses SYNC, but a scan reads what it has, which is nothing after a restart.
         if (server.Call("INFO", "replication").Text.Contains("master_link_status:down", StringComparison.Ordinal))

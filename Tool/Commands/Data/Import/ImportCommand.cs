@@ -50,7 +50,7 @@ internal static class ImportCommand
         var dryRun = new Option<bool>("--dry-run") { Description = "Only counts the rows, and names bad ones. It needs no cluster." };
         var partial = new Option<bool>("--partial")
         {
-            Description = "Takes a file that is only a part of the data, such as one page of a dump. When left out, that is refused.",
+            Description = "Accepts a part of the data, such as one page of a dump, or a Redis without its functions. Otherwise that fails.",
         };
         var scan = new Option<bool>("--scan") { Description = "Reads a Redis server key by key, so that it need not make a snapshot." };
         var authority = Symbols.Value<string?>("--redis-ca", "FILE", "The authority of a rediss:// server; the machine's when left out.");
@@ -112,13 +112,14 @@ internal static class ImportCommand
         var (watch, current, isWhole, badLines) = (Stopwatch.StartNew(), "", true, 0L);
         var progress = new ProgressLine(console.Error, console.IsErrorTerminal);
         using var repeats = new RepeatedKeys(Path.GetTempPath());
+        using var collisions = new KeyCollisions(Path.GetTempPath());
         using var inputs = new ImportFiles(files, console.Input);
         var lacks = await inputs.FindLacksAsync(how, cancellationToken);
         foreach (var lack in lacks) progress.Say(TerminalText.Lines($"kv: {(how.AllowsPart ? "warning: " : "")}{lack}"));
         if (lacks.Count > 0 && !how.AllowsPart)
             throw new CommandException("Nothing was imported. Name all pages in their order, or add --partial to import these alone.");
         var keys = new KeyImporter(cluster.Client, mode.KeepsExisting, new ClusterTime());
-        var importer = new Importer(cluster.Client.Bulk, keys, target, repeats, Report, mode.KeepsGoing);
+        var importer = new Importer(cluster.Client.Bulk, keys, target, repeats, collisions, Report, mode.KeepsGoing);
         how = how with { Warn = warning => progress.Say(TerminalText.Lines($"kv: {current}: warning: {warning}")) };
         long read = 0, length = files.Sum(LengthOf);
         foreach (var (place, (file, server)) in files.Zip(servers).Index())
@@ -151,6 +152,10 @@ internal static class ImportCommand
             progress.Say($"kv: warning: Repeated keys were counted in memory, for lack of a temporary file: {failure}");
         var repeated = repeats.Count() is > 0 and var count ? $", {count:N0} {mode.RepeatText}" : "";
         progress.Say($"{(mode.IsDry ? "Dry run: " : "")}{importer.Counts}{repeated}, in {BackupCommand.Seconds(watch.Elapsed)}");
+        if (!how.AllowsPart && collisions.Count() is > 0 and var lost)
+            throw new CommandException(
+                $"{lost:N0} record(s) are left out, because a different one has the same key. Name unique fields with --key-column, "
+                + "such as _id or PARTITION,SORT. To keep only one for each key, add --partial.");
         if (isWhole && shards.Problem is { } gap) throw new CommandException(gap);
         if (isWhole) return importer.Counts.Problems == 0 ? ExitCode.Done : ExitCode.Failed;
         if (!mode.KeepsGoing)

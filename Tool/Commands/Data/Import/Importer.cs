@@ -11,10 +11,12 @@ namespace OrleansKv.Silo.Data.Import;
 /// <param name="keys">Imports each of the others.</param>
 /// <param name="redis">Takes the keys that come from Redis.</param>
 /// <param name="repeats">Is told of each row that was imported.</param>
+/// <param name="collisions">Is told of them too.</param>
 /// <param name="report">Is told of each problem: the line, and what is wrong.</param>
 /// <param name="keepsGoing">Whether a problem leaves the rest alone.</param>
 internal sealed class Importer(
-    BulkPuts bulk, KeyImporter keys, RedisTarget redis, RepeatedKeys repeats, Action<long, string> report, bool keepsGoing)
+    BulkPuts bulk, KeyImporter keys, RedisTarget redis, RepeatedKeys repeats, KeyCollisions collisions, Action<long, string> report,
+    bool keepsGoing)
 {
     private const int Lanes = 4;
     private const int LaneLength = BulkLimits.MaxPuts;
@@ -194,7 +196,9 @@ internal sealed class Importer(
     private void Count(Entry entry, ImportOutcome outcome)
     {
         Counts.Add(outcome);
-        if (outcome is not (ImportOutcome.Expired or ImportOutcome.Configured)) repeats.Add(entry.Bucket, entry.Key);
+        if (outcome is ImportOutcome.Expired or ImportOutcome.Configured) return;
+        repeats.Add(entry.Bucket, entry.Key);
+        collisions.Add(entry);
     }
 
     private void Report(long line, string problem)

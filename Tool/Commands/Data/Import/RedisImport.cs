@@ -46,6 +46,7 @@ internal sealed class RedisImport(
             AllowPart("This is the base of an append-only file (AOF). Later writes are in its .incr.aof files, which are not read.");
         await foreach (var row in RowsAsync(RedisSnapshot.Open(file, _limits, cancellationToken).ReadFile(), databases, cancellationToken))
             yield return row;
+        Report(reader.Omissions);
         if (reader.HasCommands) throw new CommandException(commands);
     }
 
@@ -57,15 +58,22 @@ internal sealed class RedisImport(
         await using var snapshot = file;
         using var server = snapshot is null ? await RedisConnection.OpenAsync(url, mode.Tls, cancellationToken) : null;
         IEnumerable<RedisKey> keys;
-        if (snapshot is not null) keys = Of(url.Database, RedisSnapshot.Open(snapshot, _limits, cancellationToken));
+        Omissions omissions;
+        if (snapshot is not null)
+        {
+            var reader = RedisSnapshot.Open(snapshot, _limits, cancellationToken);
+            (keys, omissions) = (Of(url.Database, reader), reader.Omissions);
+        }
         else
         {
             var scan = new RedisScan(server!, _limits, () => Now, cancellationToken);
             var found = url.Database is { } only ? [only] : scan.FindDatabases();
-            (keys, databases) = (scan.Read(found), found.Count);
+            if (!scan.FindOmissions()) Warn("The user may not run FUNCTION LIST, so it is not known whether functions are left out.");
+            (keys, databases, omissions) = (scan.Read(found), found.Count, scan.Omissions);
         }
 
         await foreach (var row in RowsAsync(keys, databases, cancellationToken)) yield return row;
+        Report(omissions);
     }
 
     private static IEnumerable<RedisKey> Of(int? database, RdbReader reader) =>
@@ -128,7 +136,7 @@ internal sealed class RedisImport(
         }
 
         _total = total;
-        reader.Warnings.ForEach(Warn);
+        if (!reader.HasChecksum) Warn("There is no checksum, so damage within a value cannot be found.");
         return (reader, databases.Count);
     }
 
@@ -172,6 +180,20 @@ internal sealed class RedisImport(
     private async ValueTask<string?> ProblemOfAsync(string bucket, CancellationToken cancellationToken) => !_hasCluster ? null
         : _problemOfBucket.TryGetValue(bucket, out var known) ? known
         : _problemOfBucket[bucket] = await target.ProblemOfAsync(bucket, cancellationToken);
+
+    /// <summary>Like a key that does not fit, each fails the import without stopping it.</summary>
+    private void Report(Omissions omissions)
+    {
+        foreach (var sentence in omissions.Sentences)
+        {
+            if (how.AllowsPart) Warn(sentence);
+            else
+            {
+                counts.AddProblem();
+                progress.Say(TerminalText.OneLine($"kv: {source}: {sentence} Add --partial to accept that."));
+            }
+        }
+    }
 
     private void AllowPart(string lack) =>
         Warn(how.AllowsPart ? lack : throw new CommandException($"{lack} Import from the running Redis, or add --partial."));

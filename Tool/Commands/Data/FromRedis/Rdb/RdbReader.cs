@@ -1,5 +1,4 @@
 using OrleansKv.Coordination;
-using OrleansKv.Silo.Data.Screen;
 
 namespace OrleansKv.Silo.Data.FromRedis.Rdb;
 
@@ -10,7 +9,6 @@ internal sealed class RdbReader(RdbInput input, int maxValueBytes, long now)
     public const int EndMarkBytes = 40;
 
     private const int NewestOfRedis = 15, OldestOfValkey = 80, NewestOfValkey = 81, FirstWithChecksum = 5;
-    private const int MostWarnings = 100;
 
     private readonly RdbValues _values = new(input, maxValueBytes, now);
     private bool _isValkey;
@@ -33,8 +31,11 @@ internal sealed class RdbReader(RdbInput input, int maxValueBytes, long now)
         End = 255,
     }
 
-    /// <summary>What the user should know of the part that was read.</summary>
-    public List<string> Warnings { get; } = [];
+    /// <summary>What the part that was read has besides keys.</summary>
+    public Omissions Omissions { get; init; } = new();
+
+    /// <summary>Known after the last key.</summary>
+    public bool HasChecksum { get; private set; }
 
     /// <summary>Whether a node of a Redis Cluster wrote it. Releases before Redis 7.4 and Valkey 8 do not tell.</summary>
     public bool IsOfCluster { get; private set; }
@@ -65,7 +66,7 @@ internal sealed class RdbReader(RdbInput input, int maxValueBytes, long now)
             }
         }
 
-        if (version < FirstWithChecksum || !input.ReadChecksum()) Warn("There is no checksum, so damage within a value cannot be found.");
+        HasChecksum = version >= FirstWithChecksum && input.ReadChecksum();
         ReadTail();
     }
 
@@ -116,19 +117,19 @@ internal sealed class RdbReader(RdbInput input, int maxValueBytes, long now)
             case Opcode.KeyMetadata when _isValkey:
                 input.SkipString();
                 for (var ranges = input.ReadLength(); ranges > 0; ranges--) input.SkipNumbers(2);
-                Warn("Slots were moving to this node, so its copies of their keys may be out of date.");
+                Omissions.Add("Slots were moving to this node, so its copies of their keys may be out of date.");
                 IsOfCluster = true;
                 return true;
             case Opcode.KeyMetadata:
                 input.SkipKeyMetadata();
-                Warn("The metadata that modules have attached to keys is left out.");
+                Omissions.Add("The metadata that modules have attached to keys is left out.");
                 return true;
             case Opcode.ModuleAux:
-                Warn($"The data that a module ({input.SkipModule()}) keeps outside of keys is left out.");
+                if (input.SkipModuleAux() is { } module)
+                    Omissions.Add($"The data that a module ({module}) keeps outside of keys is left out.");
                 return true;
             case Opcode.Function:
-                var title = input.ReadString(RdbString.PrefixBytes).Text.Split('\n')[0];
-                Warn($"The function library '{TerminalText.OneLine(title)}' is left out.");
+                Omissions.AddLibrary(input.ReadString(RdbString.PrefixBytes).Text.Split('\n')[0]);
                 return true;
             default:
                 return false;
@@ -143,10 +144,5 @@ internal sealed class RdbReader(RdbInput input, int maxValueBytes, long now)
         if (tail.Count == 0 || (tail.Count == EndMarkBytes && tail.TrueForAll(char.IsAsciiHexDigit))) return;
         HasCommands = tail[0] == '*' || (_isOfAof && tail[0] == '#');
         if (!HasCommands) throw input.Damaged("more data follows its end");
-    }
-
-    private void Warn(string warning)
-    {
-        if (Warnings.Count < MostWarnings && !Warnings.Contains(warning)) Warnings.Add(warning);
     }
 }

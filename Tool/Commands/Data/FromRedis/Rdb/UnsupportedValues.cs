@@ -18,18 +18,24 @@ internal static class UnsupportedValues
                 SkipArray(input);
                 return "an array";
             case RdbType.Module:
-                return $"a module's value ({input.SkipModule()})";
+                var name = ReadModuleName(input);
+                SkipModuleFields(input);
+                return $"a module's value ({name})";
             default:
                 return null;
         }
     }
 
-    /// <summary>Returns the name of the module's type, which its id has as nine characters of 6 bits.</summary>
-    public static string SkipModule(this RdbInput input)
+    /// <summary>
+    /// What a module keeps outside of keys. Returns the name of its type; null if it has no data. Many modules write a record even when
+    /// they were never used, with no fields or with counts of 0.
+    /// </summary>
+    public static string? SkipModuleAux(this RdbInput input)
     {
-        var id = input.ReadNumber();
-        SkipModuleFields(input);
-        return string.Concat(Enumerable.Range(1, 9).Select(i => ModuleAlphabet[(int)((id >> (64 - (6 * i))) & 63)]));
+        var name = ReadModuleName(input);
+        // The first field is Redis' own, and tells whether the record comes before or after the keys.
+        input.SkipNumbers(2);
+        return SkipModuleFields(input) ? name : null;
     }
 
     /// <summary>What modules have attached to the next key: for each, an id of 4 bytes and its fields.</summary>
@@ -42,16 +48,28 @@ internal static class UnsupportedValues
         }
     }
 
-    /// <summary>The kinds 1 to 5 are a signed and an unsigned number, a float, a double and a string.</summary>
-    private static void SkipModuleFields(RdbInput input)
+    /// <summary>The id of a module's type has its name as nine characters of 6 bits.</summary>
+    private static string ReadModuleName(RdbInput input)
     {
+        var id = input.ReadNumber();
+        return string.Concat(Enumerable.Range(1, 9).Select(i => ModuleAlphabet[(int)((id >> (64 - (6 * i))) & 63)]));
+    }
+
+    /// <summary>The kinds 1 to 5 are a signed and an unsigned number, a float, a double and a string.</summary>
+    /// <returns>Whether any field is other than the integer 0.</returns>
+    private static bool SkipModuleFields(RdbInput input)
+    {
+        var hasData = false;
         while (input.ReadLength() is not 0 and var kind)
         {
-            if (kind <= 2) input.ReadNumber();
-            else if (kind <= 4) input.Skip(kind == 3 ? sizeof(float) : sizeof(double));
+            if (kind <= 2 && input.ReadNumber() == 0) continue;
+            hasData = true;
+            if (kind is 3 or 4) input.Skip(kind == 3 ? sizeof(float) : sizeof(double));
             else if (kind == 5) input.SkipString();
-            else throw input.Damaged("a module's data has an unknown kind of field");
+            else if (kind > 5) throw input.Damaged("a module's data has an unknown kind of field");
         }
+
+        return hasData;
     }
 
     private static void SkipArray(RdbInput input)
