@@ -106,9 +106,15 @@ internal sealed class Lineage
         return false;
     }
 
-    /// <summary>True when a write that failed may have outlived the crash of its node, and have come to its end there before the key was removed.</summary>
-    public bool MayHaveEndedUnseen(StoredSet removal) => _history.Stored.Any(stored =>
-        stored.HasFailed && stored.Key == Key && stored.Node == removal.Node && stored.At < removal.At && !stored.Set.IsNothing && MayEnd(stored.Set));
+    /// <summary>
+    /// True when a write that failed may have outlived the crash of its node, and have come to its end there before the key was removed.
+    /// A later write that completed has replaced it.
+    /// </summary>
+    public bool MayHaveEndedUnseen(StoredSet removal) => _history.Stored
+        .Where(stored => stored.Key == Key && stored.Node == removal.Node && stored.At < removal.At)
+        .Reverse()
+        .TakeWhile(static stored => stored.Completed is null)
+        .Any(static stored => stored.HasFailed && !stored.Set.IsNothing && MayEnd(stored.Set));
 
     /// <summary>True when all copies that had acknowledged a write may be lost.</summary>
     public bool MayBeLost(Operation write) => (write.IsSloppy ? _lostNodes : LostCopies) >= write.Needed;
