@@ -89,7 +89,7 @@ internal sealed class ClusterGrain(
             Nodes = [.. view.Nodes.Select(node => node with { Report = Shown(reports.GetValueOrDefault(node.Node)) })],
             Identity = catalog.Cluster,
             CatalogVersion = catalog.Version,
-            ClusterLevel = catalog.Level,
+            ClusterLevel = peers.Level,
             ReleaseLevel = FeatureLevel.Latest,
             FewerCopies = await fewer,
             Raising = buckets.FindRaising(),

@@ -29,6 +29,11 @@ internal sealed record Peers(
 
     public NodeCatalog Catalog { get; } = Catalog ?? new(new(), new(new ReplicationOptions()));
 
+    /// <summary>
+    /// The feature level by which requests are served. A new cluster serves before it has a catalog, at the level that it will begin with.
+    /// </summary>
+    public int Level => Catalog.IsOfNewCluster ? Options.AllowedLevel : Catalog.State.Level;
+
     /// <summary>True for the first member by name that this node reaches. It does the work that one node is enough for.</summary>
     public bool IsFirstMember =>
         Ring.Snapshot.State.Target().Members.FirstOrDefault(member => member.Node == Node || IsReachable(member.Node))?.Node == Node;

@@ -15,7 +15,7 @@ namespace OrleansKv.Coordination;
 internal static class WriteIds
 {
     /// <summary>Whether all nodes understand receipts and fingerprints.</summary>
-    public static bool AreHonored(Peers peers) => peers.Catalog.State.Level >= FeatureLevel.PeerProof;
+    public static bool AreHonored(Peers peers) => peers.Level >= FeatureLevel.PeerProof;
 
     /// <summary>The id of a put or a delete; null if it has none, or the cluster ignores it.</summary>
     public static WriteId? Of(Peers peers, PutRequest request, bool isDelete)

@@ -51,6 +51,9 @@ internal sealed class NodeCatalog(DeletionTable deletions, ReplicationTable repl
         set => Volatile.Write(ref field, value);
     }
 
+    /// <summary>True while a majority has said that there is no catalog yet, and no peer has shown an earlier release.</summary>
+    public bool IsOfNewCluster => State.Version == 0 && Known.IsCompleted && !AwaitsImport && !ExpectsLowLevel;
+
     /// <summary>The node has set aside the plain values of all buckets that got their kind up to this version.</summary>
     public long CheckedUpTo { get; set; }
 

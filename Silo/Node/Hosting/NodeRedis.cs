@@ -53,7 +53,7 @@ internal static class NodeRedis
         services.AddSingleton<RangeOfKey>(static provider =>
             key => KeySpace.RangeOf(key.Bucket, key.Key, provider.GetRequiredService<CurrentRing>().Snapshot.KeyRanges));
         services.AddSingleton<ProposersAbort>(static provider =>
-            () => provider.GetRequiredService<NodeCatalog>().State.Level >= FeatureLevel.PeerProof);
+            () => provider.GetRequiredService<Peers>().Level >= FeatureLevel.PeerProof);
         services.AddSingleton<MakeContent>(ValueChecksum.Create).AddSingleton<TransportSetup>(BudgetedListeners.AddTo);
         services.AddSingleton<INodeAccess, NodeAccess>().AddSingleton<TlsSetup>(DoorHttps.Configure).AddRedisListener(redis, limits);
     }

@@ -1,6 +1,7 @@
 using System.Text;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
@@ -23,6 +24,20 @@ public sealed partial class RetriedWriteTests(RetriedWriteTests.ThreeNodes nodes
         Assert.Null((await _kv.DeleteAsync(key)).Error);
         for (var node = 0; node < 3; node++) Assert.Equal(first.ETag, (await DoneAsync(Put(key, "v", "id"))).ETag);
         Assert.Empty(await _kv.ValuesAsync(key));
+    }
+
+    [Fact]
+    public async Task A_new_cluster_honors_ids_before_it_has_begun_its_catalog()
+    {
+        // Two of three founders take writes, but cannot begin a catalog.
+        await using var kv = await KvTestCluster.StartAsync(
+            2, configure: static options => options with { Members = [.. options.Members, new("Silo_2", 1, "zone-2")] }, isFormed: false);
+        await Eventually.TrueAsync(async () => (await kv.PutAsync(KeyIn("eventual"), "ready")).Error is null, "the cluster takes writes");
+        var put = Put(KeyIn("eventual"), "v", "id");
+        Assert.Null((await kv.Coordinator.PutAsync(put, default)).Error);
+        AssertReused((await kv.Coordinator.PutAsync(Put(put.Key, "w", "id"), default)).Error);
+        Assert.Equal(0, kv.Service<NodeCatalog>().State.Version);
+        Assert.Equal(FeatureLevel.Latest, (await kv.Grains.GetGrain<IClusterGrain>(0).GetNodesAsync()).ClusterLevel);
     }
 
     [Theory, MemberData(nameof(Buckets))]
