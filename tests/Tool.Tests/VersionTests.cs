@@ -7,7 +7,9 @@ namespace OrleansKv.Tool;
 public sealed class VersionTests : IAsyncLifetime
 {
     private const string Commit = "git commit -q --allow-empty -m";
-    private static readonly string Release = RepositoryFiles.Read("CHANGELOG.md").Split("\n## ")[1].Split(' ', '\r', '\n')[0];
+    private static readonly string Release = RepositoryFiles.Read("CHANGELOG.md").Split("\n## ").Skip(1)
+        .Select(static section => section.Split(' ', '\r', '\n')[0]).First(static heading => heading != "Unreleased");
+
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-version-").FullName;
 
     public async Task InitializeAsync()
