@@ -19,7 +19,10 @@ internal sealed class ReapedRule(KeptHorizon state, string node)
             .Min(static version => (long?)version.Written.Value);
         var left = own.Siblings.Select(version => version.Written.Value >= heldSince ? version : WithoutReaped(version))
             .OfType<VersionedValue>().ToImmutableArray();
-        return left.IsEmpty ? VersionSet.Empty : left.SequenceEqual(own.Siblings) ? own : own with { Siblings = left };
+        // The context would take the removed versions from other replicas too, without bringing what has replaced them. So the whole copy
+        // goes, if the refill can bring back the rest.
+        var isRefilled = left.Length < own.Siblings.Length && left.All(version => homes.Any(home => home.Context.Contains(version.Dot)));
+        return left.IsEmpty || isRefilled ? VersionSet.Empty : left.SequenceEqual(own.Siblings) ? own : own with { Siblings = left };
 
         VersionedValue? WithoutReaped(VersionedValue version)
         {
