@@ -289,7 +289,7 @@ internal sealed class Lineage
             var (last, durable, known) = replicas.GetValueOrDefault(stored.Node, (VersionSet.Empty, VersionSet.Empty, new Coverage()));
             if (stored.Set.IsNothing && IsHome(stored.Node, stored.At))
             {
-                if (MayEnd(last) || MayEnd(durable) || MayHaveEndedUnseen(stored))
+                if (!stored.IsOfOldCopy && (MayEnd(last) || MayEnd(durable) || MayHaveEndedUnseen(stored)))
                 {
                     // What it had minted on a store that failed is not among what was stored, and may have come to light with the next start.
                     foreach (var version in Minted)

@@ -21,6 +21,9 @@ internal sealed class StoredSet(TimeSpan at, string node, int life, ObjectKey ke
 
     public VersionSet Set => set;
 
+    /// <summary>True if the node removed what it had only from an old copy of its store. That says nothing of the key's end.</summary>
+    public bool IsOfOldCopy { get; init; }
+
     /// <summary>When the store said that it was durable; null when it never did.</summary>
     public TimeSpan? Completed { get; set; }
 

@@ -22,6 +22,9 @@ internal sealed class ObservedNodeStore : INodeStore
     /// <summary>Under which a request carries its <see cref="DataRecord"/>.</summary>
     public const string DataEntry = "simulation.data";
 
+    /// <summary>Under which a replica names the key that it rewrites because its store is an old copy.</summary>
+    public const string OldCopyEntry = "simulation.old-copy";
+
     private static readonly ConditionalWeakTable<WriteCommand, Dictionary<string, object>?> Contexts = [];
 
     private readonly INodeStore _store;
@@ -139,7 +142,7 @@ internal sealed class ObservedNodeStore : INodeStore
             foreach (var sibling in set.Siblings)
                 if (_new.Remove(sibling.Dot)) world.History.Add(MintedOf(key, sibling));
             if (ObservedCoordinator.Withdrawal is { } withdrawal) world.History.Withdrawals.Add(withdrawal);
-            var stored = new StoredSet(world.Now, node, life, key, set);
+            var stored = new StoredSet(world.Now, node, life, key, set) { IsOfOldCopy = key.Equals(RequestContext.Get(OldCopyEntry)) };
             world.History.Add(stored);
             if (set.IsRegister()) world.Trace.Add(world.Now, "accept", node, $"{key.Bucket}/{key.Key}", RegisterRecords.BallotOf(set));
             // A cell's name has characters that no line should have.
