@@ -26,7 +26,8 @@ internal sealed class ClusterCatalog(
     private Task _confirming = Task.CompletedTask;
 
     public static RequestError NotKnown { get; } = new(
-        KvErrorCode.QuorumNotMet, "This node has a new, damaged or just upgraded store, and has not got the catalog from the others yet.");
+        KvErrorCode.QuorumNotMet,
+        "This node has no catalog yet. Its store is new, damaged or just upgraded, or a founder of a new cluster has yet to start.");
 
     public static RequestError InDoubt { get; } =
         new(KvErrorCode.QuorumNotMet, "No majority of the nodes confirmed the change in time. It may still take effect.")

@@ -114,9 +114,12 @@ public sealed class StoreCopy(string source, string target)
     /// searches the log for the way in which each such record begins, and stops at the first. It works inward from both ends: a
     /// cluster writes such records when it is founded, and with each later change.
     /// </summary>
-    internal static bool HasCatalogOf(string directory, string cluster)
+    /// <param name="directory">The store.</param>
+    /// <param name="cluster">The cluster's identity, or null for any.</param>
+    internal static bool HasCatalogOf(string directory, string? cluster)
     {
-        var (mark, buffer) = (Encoding.UTF8.GetBytes($"\"Cluster\":\"{cluster}\",\"After\":"), new byte[PieceBytes]);
+        var owner = cluster is null ? "" : $"\"Cluster\":\"{cluster}";
+        var (mark, buffer) = (Encoding.UTF8.GetBytes($"{owner}\",\"After\":"), new byte[PieceBytes]);
         var searched = new HashSet<string>();
         while ((searched.Count % 2 == 0 ? List(directory).FindLast(searched.Add) : List(directory).Find(searched.Add)) is { } name)
         {

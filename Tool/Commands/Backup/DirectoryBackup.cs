@@ -1,5 +1,4 @@
 using OrleansKv.Backup;
-using OrleansKv.Catalog;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Plans;
 using OrleansKv.Silo.Store;
@@ -57,10 +56,10 @@ internal sealed class DirectoryBackup
 
     private bool HasSameNames => _names.TrueForAll(Members.Contains);
 
-    /// <summary>Null below feature level 2, where only the names of its nodes tell a cluster.</summary>
+    /// <summary>Null until a new cluster has begun its catalog.</summary>
     private string? Identity =>
         _answer is { } cluster && cluster.TryGetProperty("catalog", out var catalog) && catalog.ValueKind == JsonValueKind.Object
-        && catalog.TryGetProperty("identity", out var identity) && catalog.GetProperty("featureLevel").GetInt32() >= FeatureLevel.Catalog
+        && catalog.TryGetProperty("identity", out var identity)
             ? identity.GetString() : null;
 
     /// <summary>Finds the stores, and whose they are.</summary>
@@ -69,10 +68,7 @@ internal sealed class DirectoryBackup
         var backup = new DirectoryBackup(Find(data is null ? null : WithoutSlash(data)), door);
         backup._answer = await backup.AskClusterAsync(cancellationToken);
         backup._isInUse = (backup._answer is not null || backup._needsKey) && await IsAnyInUseAsync(backup._sources);
-        if (backup._answer is null) return backup;
-        backup.IsOfOtherCluster = backup.Identity is { } identity
-            ? !backup._sources.Exists(source => StoreCopy.HasCatalogOf(source, identity))
-            : !backup.HasSameNames;
+        if (backup._answer is not null) backup.IsOfOtherCluster = !await backup.IsOfAnsweringClusterAsync(cancellationToken);
         return backup;
     }
 
@@ -195,6 +191,19 @@ internal sealed class DirectoryBackup
     }
 
     /// <summary>What the cluster says of itself; null when none answers.</summary>
+    private async Task<bool> IsOfAnsweringClusterAsync(CancellationToken cancellationToken)
+    {
+        if (Identity is null && !_sources.Exists(static source => StoreCopy.HasCatalogOf(source, cluster: null))) return HasSameNames;
+        // A new cluster may be storing its first catalog just now.
+        for (var asked = 0; Identity is null && asked < MostTries; asked++)
+        {
+            await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
+            _answer = await AskClusterAsync(cancellationToken) ?? _answer;
+        }
+
+        return Identity is { } identity && _sources.Exists(source => StoreCopy.HasCatalogOf(source, identity));
+    }
+
     private async Task<JsonElement?> AskClusterAsync(CancellationToken cancellationToken)
     {
         using var http = _door.Connect();

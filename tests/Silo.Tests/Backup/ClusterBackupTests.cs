@@ -76,6 +76,20 @@ public sealed partial class ClusterBackupTests : IDisposable
     }
 
     [Fact]
+    public async Task A_directory_with_a_catalog_is_not_that_of_a_new_cluster_without_one()
+    {
+        await using (var own = await StartAsync(new UpSettings(1, 0, _data.Settings)))
+            await PutAsync(own, "b", "{}");
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        builder.Logging.ClearProviders();
+        await using var other = builder.Build();
+        other.MapGet("/v1/cluster", static () => """{"nodes":[{"node":"node-1"}],"catalog":{"identity":null,"featureLevel":3}}""");
+        await other.StartAsync();
+        Assert.Contains("another cluster", await RunAsync(1, "backup", Target, "--data", _data.Info.FullName, "--url", other.Urls.First()));
+    }
+
+    [Fact]
     public async Task The_directory_of_another_cluster_is_refused_although_its_nodes_have_the_same_names()
     {
         await using var other = await StartAsync(new UpSettings(1, 0, StoreSettings.Memory));
