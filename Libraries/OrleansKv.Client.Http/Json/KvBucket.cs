@@ -7,7 +7,7 @@ namespace OrleansKv.Client;
 /// <summary>
 /// A bucket of JSON values of one type: <c>client.Bucket&lt;Cart&gt;("carts")</c>. It is thread-safe, and never changes the bucket's
 /// properties. Calls throw <see cref="KvException"/> if a request is refused or fails, and <see cref="JsonException"/> if a stored value
-/// is not of the type. A write throws <see cref="InvalidOperationException"/> if the value would not survive a read.
+/// is not of the type. A call throws <see cref="InvalidOperationException"/> if a value would not survive a read.
 /// </summary>
 /// <typeparam name="T">The type of the values.</typeparam>
 public sealed partial class KvBucket<T>
@@ -104,7 +104,7 @@ public sealed partial class KvBucket<T>
             // A listing does not tell which sibling is the latest.
             return await FindAsync(listed.Key, cancellationToken) is (true, var value) ? new(listed.Key, value) : null;
         }
-        catch (JsonException exception)
+        catch (Exception exception) when (exception is JsonException or LostStateException)
         {
             return new(listed.Key, default, exception);
         }

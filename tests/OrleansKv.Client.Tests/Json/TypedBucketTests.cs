@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using OrleansKv.Client.Fixtures;
+using OrleansKv.Client.Values;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 
@@ -291,6 +292,20 @@ public sealed class TypedBucketTests(ClientCluster cluster) : IClassFixture<Clie
         Task UpdateAsync(string key) => client.Bucket<int>("b").UpdateAsync(key, static _ => 1).WaitAsync(TimeSpan.FromSeconds(30));
     }
 
+    [Fact]
+    public async Task Stored_state_that_the_type_cannot_take_fails_a_read_an_update_and_its_entry_of_a_listing()
+    {
+        await using var client = cluster.Client(Way.Http);
+        var prices = client.Bucket<Offer>(_bucket);
+        await client.PutAsync(_bucket, "k", """{"Price":1.5}"""u8.ToArray());
+        await SaysAsync<LostStateException>("$.Price", () => prices.GetAsync("k"));
+        await SaysAsync<LostStateException>("$.Price", () => prices.UpdateAsync("k", static offer => offer));
+        Assert.IsType<LostStateException>((await prices.ListAsync().SingleAsync()).Error);
+        Assert.Equal("""{"Price":1.5}""", await StoredAsync(client));
+        await prices.SetAsync("k", new());
+        Assert.Equal(0, (await prices.GetAsync("k"))!.Price);
+    }
+
     private static async Task SaysAsync<TException>(string text, Func<Task> call) where TException : Exception =>
         Assert.Contains(text, (await Assert.ThrowsAsync<TException>(call)).Message, StringComparison.Ordinal);
 
@@ -314,6 +329,15 @@ public sealed class TypedBucketTests(ClientCluster cluster) : IClassFixture<Clie
     }
 
     private sealed record Cart(string Item);
+
+    private sealed class Offer
+    {
+        private long _cents;
+
+        public decimal Price => _cents / 100m;
+
+        public void Raise() => _cents++;
+    }
 
     private class Basket
     {

@@ -111,12 +111,14 @@ public sealed class UnknownFieldTests
                 static all => new() { Lines = [.. all.SelectMany(static doc => doc.Lines!).Distinct()] }));
     }
 
-    [Theory]
-    [InlineData("{'Price':{'Cents':100}}", "$.Price.Cents")]
-    [InlineData("{'Teams':[{'Users':[{'Id':1,'Name':'Ada'}]}]}", "$.Users")]
-    public void An_update_is_refused_if_its_read_has_lost_stored_state(string stored, string path) => Assert.Contains(
-        $"has lost what is stored at {path}.",
-        Assert.Throws<InvalidOperationException>(() => Update(stored, static doc => doc with { Note = "b" })).Message);
+    [Fact]
+    public void Restored_structs_and_items_of_sets_keep_their_fields()
+    {
+        const string Users = "[{'Id':1,'Name':'Ada'}]";
+        Assert.Equal(
+            $"{{'Price':{{'Cents':100,'x':1}},'Teams':[{{'Named':{Users},'View':{Users},'Users':{Users},'x':2}}]}}",
+            Update($"{{'Price':{{'Cents':100,'x':1}},'Teams':[{{'Users':{Users},'x':2}}]}}", static doc => doc));
+    }
 
     private static JsonTypeInfo<Doc> Type
     {

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Collections.Concurrent;
+using System.Collections.ObjectModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 
@@ -21,6 +22,24 @@ internal static class Collections
         (typeof(ConcurrentStack<>).GetMethod("Clear")!, typeof(ConcurrentStack<>).GetMethod("Push")!),
         (typeof(ConcurrentBag<>).GetMethod("Clear")!, typeof(ConcurrentBag<>).GetMethod("Add")!),
     ];
+
+    private static readonly MethodInfo[] Wrapped =
+    [
+        typeof(ReadOnlyCollection<>).GetMethod("get_Items", BindingFlags.Instance | BindingFlags.NonPublic)!,
+        typeof(ReadOnlyDictionary<,>).GetMethod("get_Dictionary", BindingFlags.Instance | BindingFlags.NonPublic)!,
+    ];
+
+    /// <summary>The collection behind a read-only wrapper, such as that of <c>AsReadOnly</c>. Any other object stays as it is.</summary>
+    public static object? Unwrap(object? value)
+    {
+        if (value is not (IList { IsReadOnly: true } or IDictionary { IsReadOnly: true })) return value;
+        foreach (var inner in Wrapped)
+        {
+            if (Bases(value.GetType()).FirstOrDefault(type => Is(type, inner.DeclaringType!)) is { } closed)
+                return Close(closed, inner).Invoke(value, null);
+        }
+        return value;
+    }
 
     public static bool IsStack(Type type) =>
         Bases(type).Any(static each => Is(each, typeof(Stack<>)) || Is(each, typeof(ConcurrentStack<>)));

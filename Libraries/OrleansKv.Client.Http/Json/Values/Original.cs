@@ -54,7 +54,7 @@ internal sealed class Original
 
     private static Original? ReadAlone(JsonElement stored, TypeShape? shape) =>
         shape is not null && stored.ValueKind is JsonValueKind.Object or JsonValueKind.Array
-            ? new(stored.Deserialize(shape.Info), JsonMarshal.GetRawUtf8Value(stored), shape.Info)
+            ? new(ValueReader.ReadItem(stored, shape), JsonMarshal.GetRawUtf8Value(stored), shape.Info)
             : null;
 
     private void Collect(JsonElement stored, ValueNode node)
@@ -86,7 +86,7 @@ internal sealed class Original
         }
     }
 
-    /// <summary>Whether a member with state of its own was neither read nor restored, as in a struct or in an item of a set.</summary>
+    /// <summary>Whether a member with state of its own was neither read nor restored, as in an item of a set that has references.</summary>
     private static bool IsLost(JsonElement stored, ValueNode node) =>
         node is { IsView: false, Member: { IsRead: false, Assign: not null, Alone: { } contract } } && stored.ValueKind switch
         {

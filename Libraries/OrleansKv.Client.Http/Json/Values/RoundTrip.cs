@@ -1,5 +1,3 @@
-using System.Collections;
-using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
@@ -8,7 +6,7 @@ namespace OrleansKv.Client.Values;
 /// <summary>Reads a value back before it is stored, and refuses it if a read would return something else.</summary>
 internal static class RoundTrip
 {
-    private const int MaxOmittedDepth = 8;
+    private const string Differs = "comes back different. Give it a setter or a constructor parameter, or mark it [JsonIgnore]";
 
     /// <summary>Serializes a value that is meant to be read as the same type.</summary>
     public static byte[] Write<T>(T value, JsonTypeInfo<T> type)
@@ -22,38 +20,40 @@ internal static class RoundTrip
     public static byte[] WriteAny<T>(T value, JsonTypeInfo<T> type)
     {
         var json = JsonSerializer.SerializeToUtf8Bytes(value, type);
-        if (TryRead(json, type, out var read) is null) Compare(value, json, read, type);
+        if (TryRead(json, type, out var read, out var lost) is null) Compare(value, json, read, lost, type);
         return json;
     }
 
     /// <summary>Throws unless a read of <paramref name="stored"/> gives the value, whose own JSON is <paramref name="json"/>.</summary>
     public static void Check<T>(T value, byte[] json, byte[] stored, JsonTypeInfo<T> type)
     {
-        if (TryRead(stored, type, out var read) is { } failure)
+        if (TryRead(stored, type, out var read, out var lost) is { } failure)
             throw Refusal<T>("$", $"cannot be deserialized: {failure.Message.TrimEnd('.')}", failure);
-        Compare(value, json, read, type);
+        Compare(value, json, read, lost, type);
     }
 
-    private static Exception? TryRead<T>(byte[] json, JsonTypeInfo<T> type, out T? read)
+    private static Exception? TryRead<T>(byte[] json, JsonTypeInfo<T> type, out T? read, out string? lost)
     {
         try
         {
-            read = ValueReader.Read(json, type);
+            read = ValueReader.Read(json, type, out lost);
             return null;
         }
         catch (Exception failure) when (failure is NotSupportedException or InvalidOperationException or JsonException)
         {
-            read = default;
+            (read, lost) = (default, null);
             return failure;
         }
     }
 
-    private static void Compare<T>(T value, byte[] json, T? read, JsonTypeInfo<T> type)
+    private static void Compare<T>(T value, byte[] json, T? read, string? lost, JsonTypeInfo<T> type)
     {
         var (written, back) = (ValueNode.Of(value, json, type), ValueNode.Of(read!, type));
-        if (FindLoss(written, back, written) is null) return;
         // What differs between two writes of the same object depends on the time, and is no state.
-        if (FindLoss(written, back, ValueNode.Of(value, type)) is var (path, reason)) throw Refusal<T>(path, reason, null);
+        if (FindLoss(written, back, written) is not null && FindLoss(written, back, ValueNode.Of(value, type)) is var (path, reason))
+            throw Refusal<T>(path, reason, null);
+        // Every read of it would throw.
+        if (lost is not null) throw Refusal<T>(lost, Differs, null);
     }
 
     private static InvalidOperationException Refusal<T>(string path, string reason, Exception? inner) =>
@@ -61,7 +61,6 @@ internal static class RoundTrip
 
     private static (string Path, string Reason)? FindLoss(ValueNode written, ValueNode? back, ValueNode? again)
     {
-        const string Differs = "comes back different. Give it a setter or a constructor parameter, or mark it [JsonIgnore]";
         if (written is { Member.IsComputed: true, IsView: true }) return null;
         var isContainer = written.IsObject || written.IsArray;
         if (!ReferenceEquals(written, again) && (!isContainer || written.Member is { IsRead: false }) && again?.Text != written.Text)
@@ -85,12 +84,22 @@ internal static class RoundTrip
         }
 
         foreach (var child in written.Children)
-            if (FindLoss(child, back.Child(child.Name!), again?.Child(child.Name!)) is { } loss) return loss;
+        {
+            var other = back.Child(child.Name!);
+            if (FindLoss(child, other, again?.Child(child.Name!)) is not { } loss) continue;
+            if ((child.Text == other?.Text && !child.IsView) || !IsComputed(child.Member, written, back)) return loss;
+        }
         // A null or a default that was left out, and that an initializer replaces.
-        return back.Children.Find(child => child.Member is not { IsComputed: true } && written.Child(child.Name!) is null) is { } added
-            ? (added.Path, "is not written, and comes back with another value")
-            : null;
+        var added = back.Children.Find(child =>
+            written.Child(child.Name!) is null && child.Member is not { IsComputed: true } && !IsComputed(child.Member, written, back));
+        return added is null ? null : (added.Path, "is not written, and comes back with another value");
     }
+
+    /// <summary>Whether a getter differs only because of members that are stored or ignored, a cache or a service.</summary>
+    private static bool IsComputed(ShapeMember? member, ValueNode written, ValueNode back) =>
+        TypeShape.SeesAllFields && member is { IsRead: false, Assign: null, Source: not null }
+        && written.Value is { } value && back.Value is { } read && value.GetType() == read.GetType()
+        && !new HiddenState(member.Owner, member, read).Lacks(value);
 
     /// <summary>Finds state that never reached the JSON.</summary>
     private static (string Path, string Reason)? FindOmission(ValueNode written, ValueNode back)
@@ -107,7 +116,7 @@ internal static class RoundTrip
         }
         foreach (var member in shape.Omitted)
         {
-            if (!isSameType || !HasSameState(ValueOf(member, value), ValueOf(member, back.Value!), MaxOmittedDepth))
+            if (!isSameType || !Probes.HasSameState(ValueOf(member, value), ValueOf(member, back.Value!)))
                 return ($"{written.Path}.{member.Name}", shape.IsCollection ? "is not written, because its type is a collection" : Fields);
         }
         return null;
@@ -115,20 +124,4 @@ internal static class RoundTrip
 
     private static object? ValueOf(MemberInfo member, object owner) =>
         member is FieldInfo field ? field.GetValue(owner) : ((PropertyInfo)member).GetValue(owner);
-
-    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A type without visible fields counts as different.")]
-    private static bool HasSameState(object? one, object? other, int depth)
-    {
-        if (Equals(one, other)) return true;
-        if (one is null or string || other is null || one.GetType() != other.GetType() || one.GetType().IsPrimitive || depth == 0)
-            return false;
-        if (one is IEnumerable left)
-        {
-            var (items, others) = (left.Cast<object?>().ToList(), ((IEnumerable)other).Cast<object?>().ToList());
-            return items.Count == others.Count && items.Zip(others).All(pair => HasSameState(pair.First, pair.Second, depth - 1));
-        }
-        var fields = one.GetType().GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic);
-        return (fields.Length > 0 || TypeShape.SeesAllFields)
-            && fields.All(field => HasSameState(field.GetValue(one), field.GetValue(other), depth - 1));
-    }
 }

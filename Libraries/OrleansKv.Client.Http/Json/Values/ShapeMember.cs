@@ -19,6 +19,10 @@ internal sealed class ShapeMember(TypeShape owner, JsonPropertyInfo property)
 
     public string Name => property.Name;
 
+    public TypeShape Owner => owner;
+
+    public Type Type => property.PropertyType;
+
     public MemberInfo? Source => property.AttributeProvider as MemberInfo;
 
     public Func<object, object?>? Get => property.Get;
@@ -28,7 +32,7 @@ internal sealed class ShapeMember(TypeShape owner, JsonPropertyInfo property)
 
     /// <summary>For a getter that is written by hand: the private field of the same name, such as <c>_items</c> for <c>Items</c>.</summary>
     public FieldInfo? NamedField { get; } = property.AttributeProvider is PropertyInfo { SetMethod: null } source
-        ? owner.Fields.Find(field => !field.IsPublic && field.Name.TrimStart('_').Equals(source.Name, StringComparison.OrdinalIgnoreCase))
+        ? owner.Fields.Find(field => !field.IsPublic && IsNamedLike(field, source))
         : null;
 
     /// <summary>Null if it has a converter of its own, whose JSON need not follow the type.</summary>
@@ -43,6 +47,12 @@ internal sealed class ShapeMember(TypeShape owner, JsonPropertyInfo property)
     public bool CanBeRestored =>
         !IsRead && Get is not null && !IsSkippedOnPurpose
         && (Assign is not null || NamedField is not null || Shape is { IsCollection: true });
+
+    /// <summary>Whether it is written as a whole, by a converter.</summary>
+    public bool IsScalar => Alone is { Kind: JsonTypeInfoKind.None };
+
+    /// <summary>Whether it is a getter that is written by hand, in a type with private fields that it could show.</summary>
+    public bool MayShowHiddenState => !IsRead && Assign is null && Get is not null && !IsSkippedOnPurpose && owner.Hidden.Count > 0;
 
     /// <summary>Whether it certainly has no state that a read should return.</summary>
     public bool IsComputed => IsSkippedOnPurpose || (!IsRead && Assign is null && Source is not null && !owner.HasPrivateState);
@@ -59,7 +69,39 @@ internal sealed class ShapeMember(TypeShape owner, JsonPropertyInfo property)
         ?? owner.Info.Options.PreferredObjectCreationHandling);
 
     /// <summary>The object behind what the getter has returned.</summary>
-    public object? Held(object instance, object? shown) => Assign is null && NamedField is { } field ? field.GetValue(instance) : shown;
+    public object? Held(object instance, object? shown) =>
+        Collections.Unwrap(Assign is null && NamedField is { } field ? field.GetValue(instance) : shown);
+
+    public object? Peek(object instance) => Get is { } get ? Peek(get, instance) : null;
+
+    /// <summary>The JSON of the getter's result, or the name of its exception.</summary>
+    public string TextOf(object instance)
+    {
+        try
+        {
+            return Alone is { } contract ? JsonSerializer.Serialize(Get!(instance), contract) : "";
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            return exception.GetType().Name;
+        }
+    }
+
+    public static object? Peek(Func<object, object?> get, object instance)
+    {
+        try
+        {
+            return get(instance);
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            // A computed property may fail on a value that is still incomplete. It has nothing to restore.
+            return null;
+        }
+    }
+
+    public static bool IsNamedLike(FieldInfo field, PropertyInfo property) =>
+        field.Name.TrimStart('_').Equals(property.Name, StringComparison.OrdinalIgnoreCase);
 
     public static string BackingName(string? property) => $"<{property}>k__BackingField";
 

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
+using System.Runtime;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization;
 
@@ -17,6 +18,7 @@ internal sealed class TypeShape
     private static readonly ConditionalWeakTable<JsonTypeInfo, TypeShape> Known = [];
 
     private bool? _needsRestoring;
+    private ShapeMember[]? _order;
 
     private TypeShape(JsonTypeInfo info)
     {
@@ -24,7 +26,11 @@ internal sealed class TypeShape
         Names = info.Options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
         Members = new(Names);
         if (info.Kind == JsonTypeInfoKind.None) return;
-        for (var type = info.Type; type is not null; type = type.BaseType) Fields.AddRange(type.GetFields(Declared));
+        for (var type = info.Type; type is not null; type = type.BaseType)
+        {
+            Fields.AddRange(type.GetFields(Declared));
+            Ignored.AddRange(type.GetProperties(Declared).Where(static property => property.CanRead && IsIgnored(property)));
+        }
         foreach (var property in info.Properties)
         {
             if (!property.IsExtensionData && (property.Get is not null || property.Set is not null))
@@ -33,8 +39,11 @@ internal sealed class TypeShape
 
         var written = Members.Values.Select(static member => member.Source?.Name).ToHashSet();
         var properties = info.Type.GetProperties(BindingFlags.Instance | BindingFlags.Public);
-        var backing = properties.Select(static property => property.Name).Concat(written).Select(ShapeMember.BackingName).ToHashSet();
-        HasPrivateState = !SeesAllFields || Fields.Any(field => !field.IsPublic && !backing.Contains(field.Name));
+        var backing = properties.Concat(Ignored).Select(static property => property.Name).Concat(written).Select(ShapeMember.BackingName);
+        var covered = backing.Concat(written).ToHashSet();
+        Hidden = Fields.FindAll(field =>
+            !field.IsPublic && !covered.Contains(field.Name) && !IsIgnored(field) && Probes.IsData(field.FieldType));
+        HasPrivateState = !SeesAllFields || Fields.Any(field => !field.IsPublic && !covered.Contains(field.Name));
 
         var isObject = info.Kind == JsonTypeInfoKind.Object;
         IEnumerable<MemberInfo> omitted = isObject && info.Options.IncludeFields ? [] : Fields.Where(static field => field.IsPublic);
@@ -43,8 +52,8 @@ internal sealed class TypeShape
         Omitted = [.. omitted.Where(member => !written.Contains(member.Name) && !member.IsDefined(typeof(JsonIgnoreAttribute)))];
     }
 
-    /// <summary>Native AOT may hide fields from reflection.</summary>
-    public static bool SeesAllFields => RuntimeFeature.IsDynamicCodeSupported;
+    /// <summary>Native AOT may hide fields from reflection. Until such a project is published, it runs with a JIT and sees them.</summary>
+    public static bool SeesAllFields { get; } = RuntimeFeature.IsDynamicCodeSupported || JitInfo.GetCompiledMethodCount() > 0;
 
     public JsonTypeInfo Info { get; }
 
@@ -54,6 +63,19 @@ internal sealed class TypeShape
     public Dictionary<string, ShapeMember> Members { get; }
 
     public List<FieldInfo> Fields { get; } = [];
+
+    /// <summary>The private fields with data that are neither written, nor ignored, nor those of auto-properties that are.</summary>
+    public List<FieldInfo> Hidden { get; } = [];
+
+    /// <summary>The properties with <c>[JsonIgnore]</c>.</summary>
+    public List<PropertyInfo> Ignored { get; } = [];
+
+    /// <summary>Getters without a field come last, and of them the collections first, because the others may depend on them.</summary>
+    public ShapeMember[] InRestoringOrder => _order ??=
+    [
+        .. Members.Values.OrderBy(static member => !member.IsRead && member.Assign is null)
+            .ThenBy(static member => member.Shape is not { IsCollection: true }),
+    ];
 
     /// <summary>Public state that the serializer does not write, although nobody asked for that.</summary>
     public MemberInfo[] Omitted { get; } = [];
@@ -80,6 +102,25 @@ internal sealed class TypeShape
         return isNullable || Info.Type == typeof(object) || DerivedTypes().Contains(type) ? Find(type) ?? this : this;
     }
 
+    /// <summary>An instance that has no stored data, or null if the type needs some.</summary>
+    public object? TryCreate() => Info.CreateObject?.Invoke() ?? TryRead(JsonElement.Parse("{}"));
+
+    /// <summary>Null if the serializer or the type's own code refuses the JSON.</summary>
+    public object? TryRead(JsonElement json)
+    {
+        try
+        {
+            return json.Deserialize(Info);
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            return null;
+        }
+    }
+
+    private static bool IsIgnored(MemberInfo member) =>
+        member.GetCustomAttribute<JsonIgnoreAttribute>() is { Condition: JsonIgnoreCondition.Always };
+
     private static bool IsOwnState(PropertyInfo property) =>
         property is { CanRead: true, CanWrite: true } && property.GetIndexParameters() is []
         && property.DeclaringType?.Namespace?.StartsWith("System", StringComparison.Ordinal) != true;
@@ -88,6 +129,8 @@ internal sealed class TypeShape
 
     private bool ReachesSkippedState(HashSet<TypeShape> seen) => seen.Add(this)
         && (Collections.IsStack(Info.Type)
-            || Members.Values.Any(member => member.CanBeRestored || member.Shape?.ReachesSkippedState(seen) == true)
+            || (Info.Kind == JsonTypeInfoKind.Object && Omitted.Length > 0)
+            || Members.Values.Any(member => member.CanBeRestored || member.MayShowHiddenState)
+            || Members.Values.Any(member => member.Shape?.ReachesSkippedState(seen) == true)
             || DerivedTypes().Select(Find).Append(Element).Any(shape => shape?.ReachesSkippedState(seen) == true));
 }

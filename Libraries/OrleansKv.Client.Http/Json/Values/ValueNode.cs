@@ -11,8 +11,12 @@ internal sealed class ValueNode
     {
         (Parent, Name, Member, Json, Value, Shape) = (parent, name, member, json, value, declared?.For(value));
         if (json.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)) return;
-        IsMadeByGetter = member is { IsRead: false, Assign: null } && !ReferenceEquals(member.Get!(parent!.Value!), value);
         _held = member?.Held(parent!.Value!, value);
+        if (member is { IsRead: false, Assign: null })
+        {
+            var (one, again) = (Collections.Unwrap(value), Collections.Unwrap(member.Get!(parent!.Value!)));
+            IsMadeByGetter = one is ValueType && Shape is { IsCollection: true } ? !one.Equals(again) : !ReferenceEquals(one, again);
+        }
         // The wrapper of a collection has the same object, and its items are one level down.
         var isWrapper = Unwrap(json, Shape).ValueKind != json.ValueKind;
         var hasItems = Shape is { IsCollection: true } && !isWrapper;
@@ -53,7 +57,7 @@ internal sealed class ValueNode
 
     public List<ValueNode> Children { get; } = [];
 
-    /// <summary>Whether its getter returns a new object each time.</summary>
+    /// <summary>Whether its getter returns a new object each time. A new wrapper of the same collection does not count.</summary>
     public bool IsMadeByGetter { get; }
 
     /// <summary>Whether it is, or lies in, the result of a getter that only shows what other members hold.</summary>
