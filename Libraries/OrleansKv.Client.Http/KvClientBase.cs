@@ -23,8 +23,6 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         options = options with { };
         (_options, _transport) = (options, transport);
         logger ??= NullLogger.Instance;
-        if (!options.HasAddress && (options.IsConfigured || options.Bound is not null))
-            logger.DefaultEndpoint(options.Bound?.Section.Path ?? nameof(options.Endpoints), transport.Endpoints[0]);
         if (options.Doubts is { } doubts) logger.DoubtfulDuration(doubts);
         Time = time ??= TimeProvider.System;
         var unreachable = new UnreachableAddresses(options.UnreachableFor, time);

@@ -129,9 +129,6 @@ public sealed record KvClientOptions : KvClientOptionsBase
     /// <summary>Whether the user meant to give an address, so that the default one would be wrong.</summary>
     internal bool NeedsAddress { get; set; }
 
-    /// <summary>Whether the application reads configuration for its clients, so that the default address deserves a warning.</summary>
-    internal bool IsConfigured { get; set; }
-
     /// <summary>The warning for durations in the connection string that are probably not what was meant.</summary>
     internal string? Doubts { get; set; }
 

@@ -31,7 +31,7 @@ internal static class ClientRegistration
         {
             // Null is what Get<KvClientOptions>() returns for a missing section.
             RecordOptions<KvClientOptions>.Add(
-                services, optionsName, options => configure(options) ?? options with { IsConfigured = true }, OptionsCheck.CheckEach);
+                services, optionsName, options => configure(options) ?? options with { NeedsAddress = true }, OptionsCheck.CheckEach);
         }
         var entry = EntryOf(services, optionsName);
 
@@ -73,25 +73,13 @@ internal static class ClientRegistration
     private static KvClientOptions Complete(IServiceProvider provider, KvClientOptions options)
     {
         options = options with { };
-        if (RecordOptions<KvClientOptions>.IsConfigured(provider))
-        {
-            // Configuration that sets nothing is a missing section, or one bound under another client's name.
-            options.NeedsAddress |= HasNoSetting(options);
-            options.IsConfigured = true;
-        }
+        // A misspelled section or key must not send the application's data to a cluster that happens to run on this machine.
+        options.NeedsAddress |= RecordOptions<KvClientOptions>.IsConfigured(provider);
         options.Validate();
         if (options.Endpoints.Any(ServiceNames.MayBeName)) options.Resolver = provider.GetService<ServiceEndpointResolver>();
         ServiceNames.Check(options);
         return options;
     }
-
-    private static bool HasNoSetting(KvClientOptions options) => !options.HasAddress && options == new KvClientOptions
-    {
-        Endpoints = options.Endpoints,
-        NodeUrls = options.NodeUrls,
-        CreateHttpHandler = options.CreateHttpHandler,
-        Bound = options.Bound,
-    };
 
     /// <summary>A client that has been added.</summary>
     private sealed class Entry(string name)

@@ -16,7 +16,7 @@ internal static class OptionsCheck
             $"'{options.NodeUrlTemplate}' without any address to read the ring from", "used with Endpoints or NodeUrls");
         CheckTime(nameof(options.MaxRetryDelay), options.MaxRetryDelay, options.RetryDelay, TimeSpan.FromMinutes(1),
             $"{options.RetryDelay} (KvClientOptions.RetryDelay) to 1 minute");
-        Check(options.HasAddress || !options.NeedsAddress, nameof(options.Endpoints), "empty",
+        Check(options.HasAddress || options is { NeedsAddress: false, Bound: null }, nameof(options.Endpoints), "empty",
             $"set when options come from configuration. Check {options.Bound?.Section.Path ?? "the section or connection string"}");
     }
 

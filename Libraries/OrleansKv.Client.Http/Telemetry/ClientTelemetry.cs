@@ -36,9 +36,6 @@ internal static partial class ClientLog
     [LoggerMessage(6009, LogLevel.Debug, "The health check of '{Address}' failed.")]
     public static partial void CheckFailed(this ILogger logger, Exception exception, string address);
 
-    [LoggerMessage(6010, LogLevel.Warning, "The configuration has no {Setting}, so the client uses {Address}.")]
-    public static partial void DefaultEndpoint(this ILogger logger, string setting, string address);
-
     [LoggerMessage(6011, LogLevel.Warning, "The unnamed {Options} have no effect. Configure those with the name '{Name}'.")]
     public static partial void UnnamedOptions(this ILogger logger, string options, string name);
 

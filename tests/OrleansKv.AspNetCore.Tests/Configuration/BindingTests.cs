@@ -93,39 +93,31 @@ public sealed class BindingTests
         Assert.Contains("'carts'", await app.StartErrorAsync(), StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData("", 0)]
-    [InlineData("Kv:MaxRetries=1", 1)]
-    public async Task Older_programs_keep_the_default_address_and_are_warned_if_they_read_a_section(string settings, int warnings)
+    [Fact]
+    public async Task A_program_that_binds_nothing_has_the_default_address()
     {
-        using var app = new Application(settings);
-        using var log = new RecordingLogger();
-        app.Builder.Logging.AddProvider(log);
+        using var app = new Application("");
         app.Services.AddOrleansKvHttp(options => app.Section.Get<KvClientOptions>() ?? options);
         Assert.Equal("http://127.0.0.1:8080", await app.ReachedAsync());
-        Assert.Equal(warnings, log.Entries.Count(static entry => entry.Level == LogLevel.Warning));
     }
 
     [Theory]
     [InlineData("Kv:Timeout=00:00:30")]
     [InlineData("Kv:AccessKey=" + Key)]
-    public async Task Settings_without_an_address_start_with_the_default_one_and_a_warning(string settings)
+    public async Task Settings_without_an_address_stop_the_start(string settings)
     {
         Action<Application>[] ways =
         [
             .. Ways,
-            static app => app.Services.AddOrleansKvHttp().Configure<KvClientOptions>(static options => options.MaxRetries = 1),
+            static app => app.Services.AddOrleansKvHttp(static options => options with { MaxRetries = 1 })
+                .Configure<KvClientOptions>(app.Section.GetSection("Missing")),
             static app => app.Services.AddOrleansKvHttp(_ => app.Section.GetSection("Missing").Get<KvClientOptions>()!),
         ];
         foreach (var bind in ways)
         {
             using var app = new Application(settings);
-            using var log = new RecordingLogger();
-            app.Builder.Logging.AddProvider(log);
             bind(app);
-            await app.Host.StartAsync();
-            Assert.Equal("http://127.0.0.1:8080", await app.ReachedAsync());
-            Assert.Single(log.Entries, static entry => entry.Level == LogLevel.Warning);
+            Assert.Contains("KvClientOptions.Endpoints is empty", await app.StartErrorAsync(), StringComparison.Ordinal);
         }
     }
 
