@@ -89,8 +89,8 @@ public static class KvGrainStorageHostingExtensions
         RecordOptions<KvGrainStorageOptions>.WarnOfUnnamed(provider, name, logger);
         BoundDurations.Warn(provider, (nameof(options.ClearedStateLifetime), options.ClearedStateLifetime));
         return new KvGrainStorage(
-            new StateStore(client, options.Bucket, serviceId, options.ClearedStateLifetime, logger), options.GrainStorageSerializer,
-            provider.GetRequiredService<IActivatorProvider>(), provider.GetRequiredService<TimeProvider>());
+            new StateStore(client, options.Bucket, serviceId, options.ClearedStateLifetime, options.AllowStrongBucket, logger),
+            options.GrainStorageSerializer, provider.GetRequiredService<IActivatorProvider>(), provider.GetRequiredService<TimeProvider>());
     }
 
     private static IKvClient NamedClient(IServiceProvider provider, string name, string clientName) =>

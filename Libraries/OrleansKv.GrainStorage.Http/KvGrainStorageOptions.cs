@@ -13,6 +13,12 @@ public sealed class KvGrainStorageOptions : IStorageProviderSerializerOptions
     /// </summary>
     public string Bucket { get; set; } = "grain-state";
 
+    /// <summary>
+    /// Accepts a <c>strong</c> bucket, such as one of an earlier release. There, a write that succeeded can be lost while nodes fail.
+    /// Default false.
+    /// </summary>
+    public bool AllowStrongBucket { get; set; }
+
     /// <summary>How long a cleared state is remembered, so that no older one returns. 1 min to 3,650 days; default 30 days.</summary>
     public TimeSpan ClearedStateLifetime { get; set; } = TimeSpan.FromDays(30);
 

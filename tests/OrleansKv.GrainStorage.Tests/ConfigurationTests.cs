@@ -85,6 +85,14 @@ public sealed class ConfigurationTests(StorageCluster cluster) : IClassFixture<S
         Assert.Contains("kv migrate-grain-state used", failure.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_silo_does_not_start_on_a_strong_bucket_unless_that_is_allowed()
+    {
+        var failure = await FailureAsync(silo => silo.AddOrleansKvGrainStorageAsDefault()
+            .Services.AddSingleton(cluster.Kv.Client).AddSingleton<TimeProvider>(new ManualTime()));
+        Assert.Contains(nameof(KvGrainStorageOptions.AllowStrongBucket), failure.Message, StringComparison.Ordinal);
+    }
+
     private static void Check(KvGrainStorageOptions options, bool isValid)
     {
         if (isValid)

@@ -102,5 +102,8 @@ public sealed class GrainTests
         cluster.ServicesOf(node).GetRequiredService<IGrainStorage>();
 
     private static Task<KvTestCluster> StartAsync() =>
-        KvTestCluster.StartAsync(new KvTestClusterOptions { ConfigureSilo = static (_, silo) => silo.AddOrleansKvGrainStorageAsDefault() });
+        KvTestCluster.StartAsync(new KvTestClusterOptions
+        {
+            ConfigureSilo = static (_, silo) => silo.AddOrleansKvGrainStorageAsDefault(static options => options.AllowStrongBucket = true),
+        });
 }

@@ -33,7 +33,7 @@ public sealed class NewBucketTests(StorageCluster cluster) : IClassFixture<Stora
     }
 
     [Fact]
-    public async Task A_bucket_with_keys_is_refused_until_it_is_made_strong_by_name()
+    public async Task A_bucket_with_keys_is_refused_until_it_is_made_strong_and_that_is_allowed()
     {
         await Client.PutAsync(_name, "imported", default);
         var bucket = new StateBucket(Client, _name, _log);
@@ -41,7 +41,9 @@ public sealed class NewBucketTests(StorageCluster cluster) : IClassFixture<Stora
         Assert.Contains($"kv bucket {_name} consistency=strong", refusal.Message, StringComparison.Ordinal);
         Assert.Equal(Consistency.Eventual, (await Client.GetBucketAsync(_name)).Consistency);
         await Client.UpdateBucketAsync(_name, static found => found with { Consistency = Consistency.Strong });
-        Assert.False(await bucket.PrepareAsync(default));
+        refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => bucket.PrepareAsync(default));
+        Assert.Contains(nameof(KvGrainStorageOptions.AllowStrongBucket), refusal.Message, StringComparison.Ordinal);
+        Assert.False(await new StateBucket(Client, _name, _log, allowsStrong: true).PrepareAsync(default));
         Assert.Equal(LogLevel.Information, Assert.Single(_log.Entries).Level);
     }
 

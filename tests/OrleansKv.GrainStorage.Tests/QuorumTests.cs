@@ -21,7 +21,9 @@ public sealed class QuorumTests
     {
         await using var cluster = await KvTestCluster.StartAsync(new KvTestClusterOptions
         {
-            ConfigureSilo = (_, silo) => silo.AddOrleansKvGrainStorageAsDefault().AddIncomingGrainCallFilter(FilterAsync),
+            ConfigureSilo = (_, silo) => silo
+                .AddOrleansKvGrainStorageAsDefault(static options => options.AllowStrongBucket = true)
+                .AddIncomingGrainCallFilter(FilterAsync),
         });
         await StorageCluster.MakeStrongAsync(cluster.Client);
         IGrainStorage StorageOf(string node) => cluster.ServicesOf(node).GetRequiredService<IGrainStorage>();

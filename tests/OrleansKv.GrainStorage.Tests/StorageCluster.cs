@@ -23,8 +23,9 @@ public sealed class StorageCluster : IAsyncLifetime
         Kv = await KvTestCluster.StartAsync(new KvTestClusterOptions
         {
             Http = true,
-            ConfigureSilo = static (_, silo) =>
-                silo.AddOrleansKvGrainStorageAsDefault().AddOrleansKvGrainStorage(New, static options => options.Bucket = New),
+            ConfigureSilo = static (_, silo) => silo
+                .AddOrleansKvGrainStorageAsDefault(static options => options.AllowStrongBucket = true)
+                .AddOrleansKvGrainStorage(New, static options => options.Bucket = New),
         });
         await MakeStrongAsync(Kv.Client);
     }

@@ -6,8 +6,8 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.GrainStorage.States;
 
-/// <summary>Makes a new bucket linearizable, uses a strong one, and refuses others. Event ids 6300 to 6399.</summary>
-internal sealed partial class StateBucket(IKvClient client, string name, ILogger logger)
+/// <summary>Makes a new bucket linearizable, uses a strong one if that is allowed, and refuses others. Event ids 6300 to 6399.</summary>
+internal sealed partial class StateBucket(IKvClient client, string name, ILogger logger, bool allowsStrong = false)
 {
     private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(5);
 
@@ -34,7 +34,9 @@ internal sealed partial class StateBucket(IKvClient client, string name, ILogger
         using var end = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
         try
         {
-            if (await client.GetBucketAsync(name, end.Token) is { Consistency: Consistency.Eventual, Type: null }
+            var found = await client.GetBucketAsync(name, end.Token);
+            if (found is { Consistency: Consistency.Strong, Type: null } && !allowsStrong) throw StrongRefusal();
+            if (found is { Consistency: Consistency.Eventual, Type: null }
                 && await client.ListKeysAsync(name, new() { PageSize = 1 }, end.Token).AnyAsync(end.Token))
             {
                 await PrepareAsync(end.Token);
@@ -54,6 +56,9 @@ internal sealed partial class StateBucket(IKvClient client, string name, ILogger
         if (found.Consistency == Consistency.Linearizable) return true;
         // A strong bucket stays strong even if it is empty: silos of an earlier release may use it.
         if (found is { Consistency: Consistency.Eventual, Type: null } && await CreateAsync()) return true;
+        // Another silo may have made it linearizable meanwhile. A bucket with a type is refused below, with that reason.
+        if (!allowsStrong && await client.GetBucketAsync(name) is { Consistency: not Consistency.Linearizable, Type: null })
+            throw StrongRefusal();
 
         var strong = new PackageBucket(
             client, name, static found => found with { Consistency = Consistency.Strong, Conflict = ConflictPolicy.Siblings });
@@ -62,6 +67,11 @@ internal sealed partial class StateBucket(IKvClient client, string name, ILogger
         StaysStrong(logger, name);
         return false;
     }
+
+    private OrleansConfigurationException StrongRefusal() => new(
+        $"The bucket '{name}' is strong, so a write of grain state that succeeded can be lost while nodes fail. Nothing was changed. "
+        + $"Run 'kv migrate-grain-state {name} NEW', and set the option Bucket to that name. Or accept the risk with the option "
+        + "AllowStrongBucket.");
 
     /// <summary>Returns false if somebody else has chosen the bucket's consistency meanwhile.</summary>
     private async Task<bool> CreateAsync()
@@ -78,14 +88,16 @@ internal sealed partial class StateBucket(IKvClient client, string name, ILogger
             throw new OrleansConfigurationException(
                 $"The grain storage cannot make the bucket '{name}' linearizable, and changed nothing. {refusal.Message} Set the option "
                 + $"Bucket to a new name. If the keys are states, copy them first: kv migrate-grain-state {name} NEW. Or accept that a "
-                + $"write which succeeded can be lost while nodes fail: kv bucket {name} consistency=strong");
+                + $"write which succeeded can be lost while nodes fail: set AllowStrongBucket, and run "
+                + $"kv bucket {name} consistency=strong");
         }
         catch (KvException failure)
         {
             // The choice is permanent, so a passing fault must not make it.
             throw failure.Restate(
                 $"The grain storage could not create its bucket, and tries again at its next use. {failure.Message} An administrator can "
-                + $"run 'kv bucket {name} consistency=linearizable', or accept weaker guarantees with consistency=strong.",
+                + $"run 'kv bucket {name} consistency=linearizable', or accept weaker guarantees with consistency=strong and the "
+                + "option AllowStrongBucket.",
                 isUndone: true);
         }
     }

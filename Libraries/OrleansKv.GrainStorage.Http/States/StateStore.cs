@@ -9,7 +9,8 @@ using OrleansKv.Client.Hosting;
 namespace OrleansKv.GrainStorage.States;
 
 /// <summary>The states in their bucket.</summary>
-internal sealed class StateStore(IKvClient client, string bucket, string serviceId, TimeSpan clearedStateLifetime, ILogger logger)
+internal sealed class StateStore(
+    IKvClient client, string bucket, string serviceId, TimeSpan clearedStateLifetime, bool allowsStrong, ILogger logger)
 {
     private const int MaxKeyBytes = 1_024;
 
@@ -19,7 +20,7 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
     /// <summary>Home replicas alone, also while some nodes have not heard yet that the bucket is strong.</summary>
     private static readonly KvGetOptions Strict = new() { Sloppy = false };
 
-    private readonly StateBucket _bucket = new(client, bucket, logger);
+    private readonly StateBucket _bucket = new(client, bucket, logger, allowsStrong);
 
     public StateBucket Bucket => _bucket;
 

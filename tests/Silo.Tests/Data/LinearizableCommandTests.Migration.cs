@@ -86,7 +86,7 @@ public sealed partial class LinearizableCommandTests
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddOrleansKvHttp(options => options with { Endpoints = [new Uri(nodes.Up.Url)] });
         builder.UseOrleans(silo => silo.UseLocalhostClustering(serviceId: "shop")
-            .AddOrleansKvGrainStorage(_name, options => options.Bucket = _name)
+            .AddOrleansKvGrainStorage(_name, options => (options.Bucket, options.AllowStrongBucket) = (_name, true))
             .AddOrleansKvGrainStorage(Target, options => options.Bucket = Target));
         return builder.Build();
     }
