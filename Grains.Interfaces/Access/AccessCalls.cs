@@ -5,7 +5,6 @@ namespace OrleansKv.Access;
 
 /// <summary>Knows the access keys. A stateless worker, of any key, and always on the silo that took the call.</summary>
 [Alias("kv.IAccessGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public interface IAccessGrain : IGrainWithIntegerKey
 {
     /// <summary>Whether keys are in force, and what a caller's may do.</summary>
@@ -38,7 +37,6 @@ internal interface IKeyLimitsGrain : IGrainWithIntegerKey
 /// <summary>The text of a key that somebody has shown. It is in no log: whoever prints a call prints its arguments.</summary>
 /// <param name="Text">The text.</param>
 [GenerateSerializer, Immutable, Alias("kv.PresentedKey")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record PresentedKey([property: Id(0)] string Text)
 {
     /// <summary>The name under which it goes with calls of grains, in Orleans' request context.</summary>
@@ -50,7 +48,6 @@ public sealed record PresentedKey([property: Id(0)] string Text)
 
 /// <summary>Whether access keys are in force.</summary>
 [GenerateSerializer, Alias("kv.AccessState")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public enum AccessState
 {
     /// <summary>The node has a new store, and has not yet heard from the others. Nobody is let in.</summary>
@@ -67,7 +64,6 @@ public enum AccessState
 /// <param name="State">Whether keys are in force.</param>
 /// <param name="Key">The caller's key; null where it has none that is in force, for whatever reason.</param>
 [GenerateSerializer, Immutable, Alias("kv.AccessAnswer")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record AccessAnswer([property: Id(0)] AccessState State, [property: Id(1)] AccessKey? Key)
 {
     /// <summary>The node's clocks. A front door asks before its first request and then each second, and so keeps its time.</summary>
@@ -89,7 +85,6 @@ public sealed record AccessAnswer([property: Id(0)] AccessState State, [property
 /// <param name="IsUnknown">True when there is no such key.</param>
 /// <param name="Keys">The keys that were asked for, or the changed one.</param>
 [GenerateSerializer, Immutable, Alias("kv.AccessReply")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record AccessReply(
     [property: Id(0)] RequestError? Error,
     [property: Id(1)] string? Refusal,
@@ -100,7 +95,6 @@ public sealed record AccessReply(
 /// <param name="isKnown">Whether the client has a key that is in force, but not the right.</param>
 /// <param name="message">Why, for people.</param>
 [GenerateSerializer, Alias("kv.AccessRefusedException")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed class AccessRefusedException(bool isKnown, string message) : Exception(message)
 {
     /// <summary>True: the key has not the right. False: there is none that is in force.</summary>
@@ -110,7 +104,6 @@ public sealed class AccessRefusedException(bool isKnown, string message) : Excep
 
 /// <summary>What an access key may do with buckets, or with the cluster.</summary>
 [Flags, GenerateSerializer, Alias("kv.AccessRights")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public enum AccessRights
 {
     /// <summary>Nothing.</summary>
@@ -141,7 +134,6 @@ public enum AccessRights
 /// <summary>
 /// What a caller must have for a route of the HTTP API, or for a method of a grain. docs/reference/permissions.md has a table of them.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public enum AccessNeed
 {
     /// <summary>Nothing: it is open, also without a key.</summary>
@@ -190,8 +182,7 @@ public enum AccessNeed
 /// </summary>
 /// <param name="need">What the key must have.</param>
 [AttributeUsage(AttributeTargets.Method)]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class AllowClientsAttribute(AccessNeed need) : Attribute
+internal sealed class AllowClientsAttribute(AccessNeed need) : Attribute
 {
     /// <summary>What the key must have.</summary>
     public AccessNeed Need => need;

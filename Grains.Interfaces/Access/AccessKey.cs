@@ -14,7 +14,6 @@ namespace OrleansKv.Access;
 /// <param name="Grants">What it may do.</param>
 /// <param name="WithdrawnAt">When it was withdrawn; null: it was not.</param>
 [GenerateSerializer, Immutable, Alias("kv.AccessKey")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record AccessKey(
     [property: Id(0)] string Id,
     [property: Id(1)] string Name,
@@ -93,7 +92,6 @@ public sealed record AccessKey(
 /// <param name="Rights">The rights; the cluster has only <see cref="AccessRights.Administer"/> and
 /// <see cref="AccessRights.Monitor"/>.</param>
 [GenerateSerializer, Immutable, Alias("kv.AccessGrant")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record AccessGrant([property: Id(0)] string? Buckets, [property: Id(1)] AccessRights Rights)
 {
     /// <summary>Stands for all buckets.</summary>
@@ -139,8 +137,7 @@ public sealed record AccessGrant([property: Id(0)] string? Buckets, [property: I
 /// The text of an access key: a beginning that secret scanners find, the key's id, by which it is looked up, and the secret. A key that an
 /// operator has thought out may have any other form.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class AccessKeyText
+internal static class AccessKeyText
 {
     /// <summary>What every text begins with that <see cref="Create"/> makes.</summary>
     public const string Prefix = "orleanskv_";

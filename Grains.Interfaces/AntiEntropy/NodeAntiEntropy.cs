@@ -6,8 +6,7 @@ namespace OrleansKv.AntiEntropy;
 
 /// <summary>Drives the exchanges that a node begins. Key: the node's name; pinned to it.</summary>
 [Alias("kv.IAntiEntropyGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public interface IAntiEntropyGrain : IGrainWithStringKey
+internal interface IAntiEntropyGrain : IGrainWithStringKey
 {
     /// <summary>Has the node begin, if it has not yet.</summary>
     [Alias("Start")]
@@ -53,8 +52,7 @@ public interface IAntiEntropyGrain : IGrainWithStringKey
 /// <param name="RingVersion">The version of the ring that it goes by.</param>
 /// <param name="IsKept">True when it has kept durably that the other one is there.</param>
 [GenerateSerializer, Immutable, Alias("kv.NodeNotes")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record NodeNotes(
+internal sealed record NodeNotes(
     [property: Id(0)] ImmutableArray<NodeNote> Nodes,
     [property: Id(1)] long RingVersion,
     [property: Id(2)] bool IsKept);
@@ -63,8 +61,7 @@ public sealed record NodeNotes(
 /// <param name="Node">Its name.</param>
 /// <param name="Identities">What tells the data directories that it was met with from others of that name: the newest last, and no more of them than it takes to know that there were several.</param>
 [GenerateSerializer, Immutable, Alias("kv.NodeNote")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record NodeNote([property: Id(0)] string Node, [property: Id(1)] ImmutableArray<string> Identities);
+internal sealed record NodeNote([property: Id(0)] string Node, [property: Id(1)] ImmutableArray<string> Identities);
 
 /// <summary>How the exchanges that a node begins stand. Counts are since the node's process started.</summary>
 /// <param name="Node">The node.</param>
@@ -79,7 +76,6 @@ public sealed record NodeNote([property: Id(0)] string Node, [property: Id(1)] I
 /// <param name="Ranges">Each of the node's home ranges with each other home replica.</param>
 /// <param name="Round">The last repair round; null when none was asked for.</param>
 [GenerateSerializer, Immutable, Alias("kv.AntiEntropyStatus")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record AntiEntropyStatus(
     [property: Id(0)] string Node,
     [property: Id(1)] bool IsPaused,
@@ -100,7 +96,6 @@ public sealed record AntiEntropyStatus(
 /// <param name="OutOfDate">Keys that the last exchange found to differ, and repaired unless it failed.</param>
 /// <param name="Failure">Why the last attempt failed; null when it did not.</param>
 [GenerateSerializer, Immutable, Alias("kv.RangeExchangeStatus")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record RangeExchangeStatus(
     [property: Id(0)] int Range,
     [property: Id(1)] string Peer,
@@ -119,7 +114,6 @@ public sealed record RangeExchangeStatus(
 /// <param name="Failures">Exchanges that did not.</param>
 /// <param name="Round">The last repair round; null when none was asked for.</param>
 [GenerateSerializer, Immutable, Alias("kv.AntiEntropySummary")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record AntiEntropySummary(
     [property: Id(0)] bool IsPaused,
     [property: Id(1)] int Running,
@@ -141,7 +135,6 @@ public sealed record AntiEntropySummary(
 /// <param name="Peer">The other home replica's node.</param>
 /// <param name="HasFailed">True when the last attempt of an exchange with it failed, or it was down; false when there was none yet since the node's process started.</param>
 [GenerateSerializer, Immutable, Alias("kv.RangePeer")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public readonly record struct RangePeer(
     [property: Id(0)] int Range,
     [property: Id(1)] string Peer,
@@ -149,7 +142,6 @@ public readonly record struct RangePeer(
 
 /// <summary>Speaks to the anti-entropy of every node from whichever silo took the call. A stateless worker, of any key.</summary>
 [Alias("kv.IRepairGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public interface IRepairGrain : IGrainWithIntegerKey
 {
     /// <summary>Begins a repair round.</summary>
@@ -173,7 +165,6 @@ public interface IRepairGrain : IGrainWithIntegerKey
 /// <param name="Exchanges">The exchanges that belong to it, on all nodes that answered.</param>
 /// <param name="Unreached">Nodes that should take part and did not answer.</param>
 [GenerateSerializer, Immutable, Alias("kv.RepairStarted")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record RepairStarted(
     [property: Id(0)] string? Refusal,
     [property: Id(1)] string Id,
@@ -185,7 +176,6 @@ public sealed record RepairStarted(
 /// <param name="Status">How it stands; null when the node did not answer.</param>
 /// <param name="Failure">Why it did not; null when it did.</param>
 [GenerateSerializer, Immutable, Alias("kv.NodeRepairStatus")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record NodeRepairStatus(
     [property: Id(0)] string Node,
     [property: Id(1)] AntiEntropyStatus? Status,
@@ -199,7 +189,6 @@ public sealed record NodeRepairStatus(
 /// <param name="Keys">Version sets that were stored because of it, on either side.</param>
 /// <param name="Bytes">Bytes that it moved.</param>
 [GenerateSerializer, Immutable, Alias("kv.RepairRoundStatus")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record RepairRoundStatus(
     [property: Id(0)] string Id,
     [property: Id(1)] int Total,

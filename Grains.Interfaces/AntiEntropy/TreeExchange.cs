@@ -9,8 +9,7 @@ namespace OrleansKv.AntiEntropy;
 /// made at any time, in any order and again: an exchange leaves nothing behind on the replica but what it repaired.
 /// </summary>
 [Alias("kv.IReplicaExchangeGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public interface IReplicaExchangeGrain : IGrainWithStringKey
+internal interface IReplicaExchangeGrain : IGrainWithStringKey
 {
     /// <summary>Returns the root of the replica's tree.</summary>
     [Alias("GetRoot"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
@@ -46,15 +45,13 @@ public interface IReplicaExchangeGrain : IGrainWithStringKey
 /// <param name="RingVersion">The version of the ring by which both are; a replica that goes by another one refuses.</param>
 /// <param name="SharedBy">The least number of home replicas that a bucket must have so that both are among them: 2 to 7.</param>
 [GenerateSerializer, Immutable, Alias("kv.ExchangeScope")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record ExchangeScope(
+internal sealed record ExchangeScope(
     [property: Id(0)] long RingVersion,
     [property: Id(1)] int SharedBy);
 
 /// <summary>How a replica answered a step of an exchange.</summary>
 [GenerateSerializer, Alias("kv.ExchangeStatus")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public enum ExchangeStatus
+internal enum ExchangeStatus
 {
     /// <summary>It did what was asked.</summary>
     Ok,
@@ -74,8 +71,7 @@ public enum ExchangeStatus
 /// <param name="Hashes">Its hashes of the children of the nodes that differ, or of the differing leaves; empty when nothing differs.</param>
 /// <param name="WidestBucket">The largest number of home replicas among the buckets of which it holds keys.</param>
 [GenerateSerializer, Immutable, Alias("kv.TreeReply")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record TreeReply(
+internal sealed record TreeReply(
     [property: Id(0)] ExchangeStatus Status,
     [property: Id(1)] ImmutableArray<TreeHash> Hashes,
     [property: Id(2)] int WidestBucket)
@@ -93,8 +89,7 @@ public sealed record TreeReply(
 /// <param name="Index">The node's place in its level.</param>
 /// <param name="Hash">Its hash; 0 where there is nothing below.</param>
 [GenerateSerializer, Immutable, Alias("kv.TreeHash")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public readonly record struct TreeHash(
+internal readonly record struct TreeHash(
     [property: Id(0)] int Index,
     [property: Id(1)] ulong Hash);
 
@@ -103,8 +98,7 @@ public readonly record struct TreeHash(
 /// <param name="Leaves">How many of the leaves that were asked for, from the first one on, are listed.</param>
 /// <param name="Keys">Their keys, in no order.</param>
 [GenerateSerializer, Immutable, Alias("kv.LeafReply")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record LeafReply(
+internal sealed record LeafReply(
     [property: Id(0)] ExchangeStatus Status,
     [property: Id(1)] int Leaves,
     [property: Id(2)] ImmutableArray<KeyDigest> Keys);
@@ -113,8 +107,7 @@ public sealed record LeafReply(
 /// <param name="Key">The key's hash.</param>
 /// <param name="Digest">The digest of its version set.</param>
 [GenerateSerializer, Immutable, Alias("kv.KeyDigest")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public readonly record struct KeyDigest(
+internal readonly record struct KeyDigest(
     [property: Id(0)] ulong Key,
     [property: Id(1)] uint Digest);
 
@@ -123,8 +116,7 @@ public readonly record struct KeyDigest(
 /// <param name="Handled">How many of the keys that were asked for, from the first one on, this is about.</param>
 /// <param name="Versions">Their version sets, without those that are gone or damaged.</param>
 [GenerateSerializer, Immutable, Alias("kv.FetchReply")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record FetchReply(
+internal sealed record FetchReply(
     [property: Id(0)] ExchangeStatus Status,
     [property: Id(1)] int Handled,
     [property: Id(2)] ImmutableArray<KeyVersions> Versions)
@@ -141,8 +133,7 @@ public sealed record FetchReply(
 /// <param name="Key">The key.</param>
 /// <param name="Set">Its version set.</param>
 [GenerateSerializer, Immutable, Alias("kv.KeyVersions")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record KeyVersions(
+internal sealed record KeyVersions(
     [property: Id(0)] ObjectKey Key,
     [property: Id(1)] VersionSet Set);
 
@@ -150,8 +141,7 @@ public sealed record KeyVersions(
 /// <param name="Stored">How many are durable, or were known already.</param>
 /// <param name="Refusal">Why one that is not was refused; <see cref="WriteStatus.Stored"/> when all are.</param>
 [GenerateSerializer, Immutable, Alias("kv.RepairReply")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record RepairReply(
+internal sealed record RepairReply(
     [property: Id(0)] int Stored,
     [property: Id(1)] WriteStatus Refusal)
 {
@@ -172,8 +162,7 @@ public sealed record RepairReply(
 /// <param name="Keys">Keys that the replica holds.</param>
 /// <param name="Differing">Keys of which the tree did not say what the store has; the tree was made anew when there are any.</param>
 [GenerateSerializer, Immutable, Alias("kv.VerifyReply")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record VerifyReply(
+internal sealed record VerifyReply(
     [property: Id(0)] ExchangeStatus Status,
     [property: Id(1)] int Keys,
     [property: Id(2)] int Differing);

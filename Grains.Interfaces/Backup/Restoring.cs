@@ -7,7 +7,6 @@ namespace OrleansKv.Backup;
 
 /// <summary>Takes what a backup has. A stateless worker, of any key.</summary>
 [Alias("kv.IRestoreGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public interface IRestoreGrain : IGrainWithIntegerKey
 {
     /// <summary>
@@ -92,7 +91,6 @@ internal sealed record RefusedRecords([property: Id(0)] string Bucket, [property
 /// Records of version sets, as in a log store's segment, but with 0 for the store's id and their place among these bytes for their position.
 /// </param>
 [GenerateSerializer(IncludePrimaryConstructorParameters = false), Immutable, Alias("kv.BackupRecords")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record BackupRecords(ImmutableArray<byte> Value)
 {
     /// <summary>What is sent: Orleans writes an array of bytes in one piece, and an immutable one byte by byte.</summary>

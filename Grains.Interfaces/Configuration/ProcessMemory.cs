@@ -1,8 +1,7 @@
 namespace OrleansKv.Configuration;
 
 /// <summary>The defaults of limits in bytes. They follow the memory that the process may use: the machine's, its container's, or what <c>DOTNET_GCHeapHardLimit</c> leaves it.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class ProcessMemory
+internal static class ProcessMemory
 {
     /// <summary>Asked for once: it does not change, and limits are looked at several times a request.</summary>
     private static readonly long Memory = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
@@ -16,8 +15,7 @@ public static class ProcessMemory
 }
 
 /// <summary>How large a message may be between nodes, and between a client and a node.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class MessageSize
+internal static class MessageSize
 {
     /// <summary>
     /// For <c>MaxMessageBodySize</c> of silos and clients, whose default is 100 MiB. A conditional write of the largest value that can be allowed brings the key's siblings with it, and Orleans

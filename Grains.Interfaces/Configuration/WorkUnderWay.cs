@@ -7,8 +7,7 @@ namespace OrleansKv.Configuration;
 /// </summary>
 /// <param name="mostPieces">How many pieces of work there may be.</param>
 /// <param name="mostBytes">How many bytes they may hold.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class WorkUnderWay(int mostPieces, long mostBytes)
+internal sealed class WorkUnderWay(int mostPieces, long mostBytes)
 {
     private int _pieces;
     private long _bytes;

@@ -8,7 +8,6 @@ namespace OrleansKv.Coordination;
 /// <param name="Error">Why it failed; null when it did not.</param>
 /// <param name="Properties">The properties now in force; null on an error.</param>
 [GenerateSerializer, Immutable, Alias("kv.BucketResult")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record BucketResult(
     [property: Id(0)] RequestError? Error,
     [property: Id(1)] BucketProperties? Properties)
@@ -22,8 +21,7 @@ public sealed record BucketResult(
 /// <param name="Buckets">Those that were asked for and that somebody has given properties.</param>
 /// <param name="IsAll">True when the node knows of all that it has ever heard of; false when its store is new, and it has not asked others yet.</param>
 [GenerateSerializer, Immutable, Alias("kv.KnownBuckets")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record KnownBuckets(
+internal sealed record KnownBuckets(
     [property: Id(0)] ImmutableArray<WrittenBucket> Buckets,
     [property: Id(1)] bool IsAll)
 {
@@ -45,8 +43,7 @@ public sealed record KnownBuckets(
 /// <param name="Properties">Its properties.</param>
 /// <param name="Written">When they were written: of two, the later ones hold.</param>
 [GenerateSerializer, Immutable, Alias("kv.WrittenBucket")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record WrittenBucket(
+internal sealed record WrittenBucket(
     [property: Id(0)] string Bucket,
     [property: Id(1)] BucketProperties Properties,
     [property: Id(2)] HybridTimestamp Written);
@@ -55,5 +52,4 @@ public sealed record WrittenBucket(
 /// <param name="Bucket">The bucket.</param>
 /// <param name="Attempt">Rises with each attempt.</param>
 [GenerateSerializer, Immutable, Alias("kv.BucketReservation")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record BucketReservation([property: Id(0)] string Bucket, [property: Id(1)] long Attempt);
+internal sealed record BucketReservation([property: Id(0)] string Bucket, [property: Id(1)] long Attempt);

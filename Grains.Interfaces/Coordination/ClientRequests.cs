@@ -10,7 +10,6 @@ namespace OrleansKv.Coordination;
 /// Refusals and failures are results, not exceptions; an exception means that the coordinator itself failed.
 /// </summary>
 [Alias("kv.ICoordinatorGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public interface ICoordinatorGrain : IGrainWithIntegerKey
 {
     /// <summary>
@@ -54,7 +53,6 @@ public interface ICoordinatorGrain : IGrainWithIntegerKey
 /// <param name="Sloppy">Whether fallbacks may take the place of home replicas that cannot be reached; null: unless the bucket is strong.</param>
 /// <param name="Sibling">The one version that the client is to see: the answer's context and entity tag then cover that alone. Null: all.</param>
 [GenerateSerializer, Immutable, Alias("kv.GetRequest")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record GetRequest(
     [property: Id(0)] ObjectKey Key,
     [property: Id(1)] QuorumSize? R,
@@ -68,7 +66,6 @@ public sealed record GetRequest(
 /// <param name="Context">The context to send with the write that replaces what was read; null when the key is unknown.</param>
 /// <param name="ETag">The entity tag of the version set, without quotes; null when there is no live value.</param>
 [GenerateSerializer, Immutable, Alias("kv.GetResult")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record GetResult(
     [property: Id(0)] RequestError? Error,
     [property: Id(1)] ImmutableArray<VersionedValue> Siblings,
@@ -100,7 +97,6 @@ public sealed record GetResult(
 /// <param name="Ttl">How long the value lives, from when the request is coordinated; zero: for ever; null: as the bucket says.</param>
 /// <param name="NotAfter">When its sender has another coordinator run it, so that this one may not any more; null: never.</param>
 [GenerateSerializer(IncludePrimaryConstructorParameters = false), Immutable, Alias("kv.PutRequest")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record PutRequest(
     [property: Id(0)] ObjectKey Key,
     ImmutableArray<byte> Value,
@@ -158,7 +154,6 @@ public sealed record PutRequest(
 /// <param name="Sloppy">Whether fallbacks may take the place of home replicas that cannot be reached; null: unless the bucket is strong.</param>
 /// <param name="NotAfter">When its sender has another coordinator run it, so that this one may not any more; null: never.</param>
 [GenerateSerializer, Immutable, Alias("kv.DeleteRequest")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record DeleteRequest(
     [property: Id(0)] ObjectKey Key,
     [property: Id(1)] string? Context,
@@ -196,7 +191,6 @@ public sealed record DeleteRequest(
 /// <param name="Sloppy">Whether fallbacks may take the place of home replicas that cannot be reached; null: unless the bucket is
 /// strong.</param>
 [GenerateSerializer, Immutable, Alias("kv.TouchRequest")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record TouchRequest(
     [property: Id(0)] ObjectKey Key,
     [property: Id(1)] TimeSpan Ttl,
@@ -218,7 +212,6 @@ public sealed record TouchRequest(
 /// <param name="Context">The writer's context together with the new version: what the writer may replace next.</param>
 /// <param name="ETag">The entity tag of the key's version set after the write, without quotes; null after a delete.</param>
 [GenerateSerializer, Immutable, Alias("kv.PutResult")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record PutResult(
     [property: Id(0)] RequestError? Error,
     [property: Id(1)] string? Context,

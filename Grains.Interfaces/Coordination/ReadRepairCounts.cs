@@ -5,7 +5,6 @@ namespace OrleansKv.Coordination;
 /// <param name="Failed">Those that it refused, or did not answer in time.</param>
 /// <param name="Skipped">Those that were not tried because too many were running, or the node was busy with requests.</param>
 [GenerateSerializer, Immutable, Alias("kv.ReadRepairCounts")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record ReadRepairCounts(
     [property: Id(0)] long Done,
     [property: Id(1)] long Failed,

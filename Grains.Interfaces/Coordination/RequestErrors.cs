@@ -7,7 +7,6 @@ namespace OrleansKv.Coordination;
 /// <param name="Got">Replicas that did.</param>
 /// <param name="Replicas">Every replica's outcome; empty where none was asked.</param>
 [GenerateSerializer, Immutable, Alias("kv.RequestError")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record RequestError(
     [property: Id(0)] KvErrorCode Code,
     [property: Id(1)] string Detail,
@@ -51,7 +50,6 @@ public sealed record RequestError(
 
 /// <summary>Why a request was refused or failed. Each has a stable text code in the HTTP API.</summary>
 [GenerateSerializer, Alias("kv.ErrorCode")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public enum KvErrorCode
 {
     /// <summary>The request itself is wrong; <c>invalid-argument</c>.</summary>

@@ -6,8 +6,7 @@ namespace OrleansKv.Coordination;
 /// How the API spells a time to live: a whole number and a unit. A number alone is refused: it would be milliseconds to who knows <c>timeout</c>, seconds to who
 /// knows other stores, and values that live a thousandth of the time that they should are lost ones.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class TtlText
+internal static class TtlText
 {
     /// <summary>What a text must look like, for messages.</summary>
     public const string Rule = "a whole number over 0 of at most nine digits with the unit ms, s, m, h or d, such as 90s or 30d";

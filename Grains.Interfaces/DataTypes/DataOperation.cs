@@ -11,7 +11,6 @@ namespace OrleansKv.DataTypes;
 /// <param name="Fields">What to do with fields of a map, each named once. A field that is also to be removed changes its type: after
 /// the operation, only what it holds of other types is removed.</param>
 [GenerateSerializer, Immutable, Alias("kv.DataOperation")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record DataOperation(
     [property: Id(0)] DataType Type,
     [property: Id(1)] long Amount,
@@ -39,7 +38,6 @@ public sealed record DataOperation(
 /// <param name="Name">The field's name.</param>
 /// <param name="Operation">What to do; its type is that of the field.</param>
 [GenerateSerializer, Immutable, Alias("kv.FieldOperation")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record FieldOperation(
     [property: Id(0)] string Name,
     [property: Id(1)] DataOperation Operation);
@@ -48,8 +46,7 @@ public sealed record FieldOperation(
 /// Says where something is wrong with an operation, by its JSON: <c>update.tags.add[2]: a text is expected.</c> All places begin with a
 /// dot, but for that of the whole operation, which is empty.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class OperationPlace
+internal static class OperationPlace
 {
     /// <summary>The most characters of a name that are repeated.</summary>
     private const int MostOfName = 64;

@@ -10,7 +10,6 @@ namespace OrleansKv.DataTypes;
 /// coordinator itself failed.
 /// </summary>
 [Alias("kv.IDataGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public interface IDataGrain : IGrainWithIntegerKey
 {
     /// <summary>Carries out an operation on W replicas; the rest finish in the background.</summary>
@@ -40,7 +39,6 @@ public interface IDataGrain : IGrainWithIntegerKey
 /// strong.</param>
 /// <param name="WithValue">Whether the answer is to have the value as it is after the operation.</param>
 [GenerateSerializer, Immutable, Alias("kv.DataUpdate")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record DataUpdate(
     [property: Id(0)] ObjectKey Key,
     [property: Id(1)] DataOperation Operation,
@@ -82,7 +80,6 @@ public sealed record DataUpdate(
 /// <param name="Sloppy">Whether fallbacks may take the place of home replicas that cannot be reached; null: unless the bucket is
 /// strong.</param>
 [GenerateSerializer, Immutable, Alias("kv.DataDelete")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record DataDelete(
     [property: Id(0)] ObjectKey Key,
     [property: Id(1)] string? Id = null,
@@ -97,7 +94,6 @@ public sealed record DataDelete(
 /// <param name="Sloppy">Whether fallbacks may take the place of home replicas that cannot be reached; null: unless the bucket is
 /// strong.</param>
 [GenerateSerializer, Immutable, Alias("kv.DataRead")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record DataRead(
     [property: Id(0)] ObjectKey Key,
     [property: Id(1)] QuorumSize? R = null,
@@ -112,7 +108,6 @@ public sealed record DataRead(
 /// </param>
 /// <param name="Value">The value; null when there is none, on an error, and where it was not asked for.</param>
 [GenerateSerializer, Immutable, Alias("kv.DataResult")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record DataResult(
     [property: Id(0)] RequestError? Error,
     [property: Id(1)] DataValue? Value)

@@ -11,7 +11,6 @@ namespace OrleansKv.DataTypes;
 /// <param name="Elements">A set's elements: one at least, each once, in ordinal order.</param>
 /// <param name="Fields">A map's fields: one at least, each name once, in ordinal order.</param>
 [GenerateSerializer, Immutable, Alias("kv.DataValue")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record DataValue(
     [property: Id(0)] DataType Type,
     [property: Id(1)] long Number,
@@ -40,14 +39,12 @@ public sealed record DataValue(
 /// <param name="Name">Its name.</param>
 /// <param name="Value">Its value.</param>
 [GenerateSerializer, Immutable, Alias("kv.DataField")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record DataField(
     [property: Id(0)] string Name,
     [property: Id(1)] DataValue Value);
 
 /// <summary>Values that merge by themselves, as JSON. What registers hold was checked when it was written.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class DataText
+internal static class DataText
 {
     /// <summary>The media type of a value.</summary>
     public const string MediaType = "application/json";

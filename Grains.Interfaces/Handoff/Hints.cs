@@ -8,8 +8,7 @@ namespace OrleansKv.Handoff;
 /// this release needs to be there: it is here for the contracts between releases alone.
 /// </summary>
 [Alias("kv.IHintGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public interface IHintGrain : IGrainWithStringKey
+internal interface IHintGrain : IGrainWithStringKey
 {
     /// <summary>Makes the grain look after the hints for its target.</summary>
     [Alias("Wake"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
@@ -24,7 +23,6 @@ public interface IHintGrain : IGrainWithStringKey
 /// <param name="Delivered">Hints delivered since the node started.</param>
 /// <param name="Dropped">Hints not kept, or given up, because there were too many or they were too old.</param>
 [GenerateSerializer, Immutable, Alias("kv.HintsView")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record HintsView(
     [property: Id(0)] string Target,
     [property: Id(1)] long Count,
@@ -35,8 +33,7 @@ public sealed record HintsView(
 
 /// <summary>A vnode's side of handing over what its node is no home of. Key: <c>range@node</c>, see <see cref="KeyRangeId"/>.</summary>
 [Alias("kv.IReplicaHandOverGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public interface IReplicaHandOverGrain : IGrainWithStringKey
+internal interface IReplicaHandOverGrain : IGrainWithStringKey
 {
     /// <summary>Lists the keys of buckets of so many home replicas at most. If wanted, nodes that are away get hints for theirs.</summary>
     [Alias("ListForeign"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
@@ -54,8 +51,7 @@ public interface IReplicaHandOverGrain : IGrainWithStringKey
 /// <param name="Busy">How many more are being written, or have a hint.</param>
 /// <param name="WithoutHint">How many of the busy ones have no hint: nobody is told when they are free.</param>
 [GenerateSerializer, Immutable, Alias("kv.ForeignKeysReply")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record ForeignKeysReply(
+internal sealed record ForeignKeysReply(
     [property: Id(0)] ExchangeStatus Status,
     [property: Id(1)] ImmutableArray<KeyDigest> Keys,
     [property: Id(2)] int Waiting,

@@ -13,7 +13,6 @@ namespace OrleansKv.Listing;
 /// failures are results, not exceptions. After a failure a listing can go on with the same token.
 /// </summary>
 [Alias("kv.IListingGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public interface IListingGrain : IGrainWithIntegerKey
 {
     /// <summary>The buckets that hold keys or were given properties, in the order of their names.</summary>
@@ -35,7 +34,6 @@ public interface IListingGrain : IGrainWithIntegerKey
 /// <param name="After">The token of the page before; null for the first page.</param>
 /// <param name="Limit">The most keys that the page may have; null: <see cref="ListLimits.DefaultPage"/>.</param>
 [GenerateSerializer, Immutable, Alias("kv.KeyListRequest")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record KeyListRequest(
     [property: Id(0)] string Bucket,
     [property: Id(1)] string? Prefix = null,
@@ -47,7 +45,6 @@ public sealed record KeyListRequest(
 /// <param name="Names">The names.</param>
 /// <param name="Next">The token of the next page; null after the last one.</param>
 [GenerateSerializer, Immutable, Alias("kv.NamePage")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record NamePage(
     [property: Id(0)] RequestError? Error,
     [property: Id(1)] ImmutableArray<string> Names,
@@ -58,7 +55,6 @@ public sealed record NamePage(
 /// <param name="Keys">The keys. With an error that is about one value alone, which is too large to be read, or damaged: its key.</param>
 /// <param name="Next">The token of the next page; null after the last one. With such an error, of the page behind that key.</param>
 [GenerateSerializer, Immutable, Alias("kv.ValuePage")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record ValuePage(
     [property: Id(0)] RequestError? Error,
     [property: Id(1)] ImmutableArray<ListedKey> Keys,
@@ -68,7 +64,6 @@ public sealed record ValuePage(
 /// <param name="Key">The key.</param>
 /// <param name="Versions">Its live versions: one, or several that were written concurrently.</param>
 [GenerateSerializer, Immutable, Alias("kv.ListedKey")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record ListedKey(
     [property: Id(0)] string Key,
     [property: Id(1)] ImmutableArray<ValueContent> Versions)
@@ -79,8 +74,7 @@ public sealed record ListedKey(
 
 /// <summary>A replica's side of listings. Key: as for <see cref="IKeyRangeGrain"/>.</summary>
 [Alias("kv.IReplicaListGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public interface IReplicaListGrain : IGrainWithStringKey
+internal interface IReplicaListGrain : IGrainWithStringKey
 {
     /// <summary>The keys of a bucket that the replica holds, deleted ones included, in the order of their names.</summary>
     [Alias("ListKeys"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
@@ -108,8 +102,7 @@ public interface IReplicaListGrain : IGrainWithStringKey
 
 /// <summary>A node's side of the list of buckets. Key: the node's name; pinned to it.</summary>
 [Alias("kv.INodeListGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public interface INodeListGrain : IGrainWithStringKey
+internal interface INodeListGrain : IGrainWithStringKey
 {
     /// <summary>The buckets of which the node holds keys, or knows the properties, in the order of their names.</summary>
     /// <param name="after">The name after which to begin; empty: at the first.</param>
@@ -139,8 +132,7 @@ internal interface INodeRangesGrain : IGrainWithStringKey
 /// <param name="OnlyThere">Of cells of values of a data type, only those are wanted that are there, and the first ones of counters of which
 /// others are.</param>
 [GenerateSerializer, Immutable, Alias("kv.HeldNamesRequest")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record HeldNamesRequest(
+internal sealed record HeldNamesRequest(
     [property: Id(0)] string Bucket,
     [property: Id(1)] string Prefix,
     [property: Id(2)] string? After,
@@ -165,8 +157,7 @@ public sealed record HeldNamesRequest(
 /// <param name="IsLast">True when there are no more keys.</param>
 /// <param name="CompleteUpTo">As in <see cref="ReadReply"/>.</param>
 [GenerateSerializer(IncludePrimaryConstructorParameters = false), Immutable, Alias("kv.HeldNames")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record HeldNames(
+internal sealed record HeldNames(
     [property: Id(0)] ExchangeStatus Status,
     ImmutableArray<byte> Keys,
     [property: Id(2)] bool IsLast,

@@ -9,8 +9,7 @@ namespace OrleansKv.Logging;
 /// <typeparam name="T">Whose log it is.</typeparam>
 /// <param name="log">Where it is logged.</param>
 /// <param name="time">The time.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class SparingLogger<T>(ILogger log, TimeProvider time) : ILogger<T>
+internal sealed class SparingLogger<T>(ILogger log, TimeProvider time) : ILogger<T>
 {
     /// <summary>How long a trouble is only counted after it was logged.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
@@ -80,8 +79,7 @@ public sealed class SparingLogger<T>(ILogger log, TimeProvider time) : ILogger<T
 }
 
 /// <summary>Chooses whose log is a <see cref="SparingLogger{T}"/>.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class SparingLoggerExtensions
+internal static class SparingLoggerExtensions
 {
     /// <summary>For a class whose warnings can come with each request, call or round.</summary>
     /// <typeparam name="T">The class, as it has itself given an <see cref="ILogger{T}"/>.</typeparam>

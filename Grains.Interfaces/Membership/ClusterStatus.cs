@@ -10,7 +10,6 @@ namespace OrleansKv.Membership;
 
 /// <summary>Answers questions about the cluster from whichever silo took them. A stateless worker, of any key.</summary>
 [Alias("kv.IClusterGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public interface IClusterGrain : IGrainWithIntegerKey
 {
     /// <summary>The cluster as the answering node sees it. The nodes are shown only to who may monitor the cluster.</summary>
@@ -40,7 +39,6 @@ public interface IClusterGrain : IGrainWithIntegerKey
 /// <param name="MaxValueBytes">The largest value that a client may write.</param>
 /// <param name="Nodes">Every configured node.</param>
 [GenerateSerializer, Immutable, Alias("kv.ClusterView")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record ClusterView(
     [property: Id(0)] string Name,
     [property: Id(1)] string AnsweredBy,
@@ -97,7 +95,6 @@ public sealed record ClusterView(
 /// <param name="Belief">What gossip says of it; null before the answering node has begun to gossip.</param>
 /// <param name="Report">What it says itself; null where it was not asked, or did not answer.</param>
 [GenerateSerializer, Immutable, Alias("kv.NodeView")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record NodeView(
     [property: Id(0)] string Node,
     [property: Id(1)] string Zone,
@@ -122,7 +119,6 @@ public sealed record NodeView(
 
 /// <summary>A node's standing.</summary>
 [GenerateSerializer, Alias("kv.NodeStatus")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public enum NodeStatus
 {
     /// <summary>It has stopped, or neither answers nor is heard of by gossip.</summary>
@@ -134,7 +130,6 @@ public enum NodeStatus
 
 /// <summary>What a node is to the ring. The value is sent.</summary>
 [GenerateSerializer, Alias("kv.NodeRole")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public enum NodeRole
 {
     /// <summary>It is a member.</summary>
@@ -157,7 +152,6 @@ public enum NodeRole
 /// <param name="RingVersion">The version of the ring that it goes by; 0 when it was never heard of.</param>
 /// <param name="SuspectedBy">The nodes that suspect it.</param>
 [GenerateSerializer, Immutable, Alias("kv.MemberView")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record MemberView(
     [property: Id(0)] MemberStatus Status,
     [property: Id(1)] double Phi,
@@ -179,7 +173,6 @@ public sealed record MemberView(
 /// <param name="ReadRepairs">The repairs that its reads began.</param>
 /// <param name="Opinions">What it believes of members, in the order of their names: of all while they are no more than <see cref="MaxOpinions"/>, else of those that it does not have alive, the first so many.</param>
 [GenerateSerializer, Immutable, Alias("kv.NodeReport")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record NodeReport(
     [property: Id(0)] ImmutableArray<HintsView> Hints,
     [property: Id(1)] AntiEntropySummary AntiEntropy,
@@ -228,7 +221,6 @@ public sealed record NodeReport(
 /// <param name="Requests">Client requests that it has run since it started.</param>
 /// <param name="StoreBytes">Bytes of the records in its store, replaced ones included; null where the store does not know.</param>
 [GenerateSerializer, Immutable, Alias("kv.NodeLoad")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record NodeLoad(
     [property: Id(0)] int Running,
     [property: Id(1)] long Requests,
@@ -238,7 +230,6 @@ public sealed record NodeLoad(
 /// <param name="Node">The member's name.</param>
 /// <param name="Status">What is believed of it.</param>
 [GenerateSerializer, Immutable, Alias("kv.MemberOpinion")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public readonly record struct MemberOpinion(
     [property: Id(0)] string Node,
     [property: Id(1)] MemberStatus Status);

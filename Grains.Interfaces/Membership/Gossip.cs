@@ -6,8 +6,7 @@ namespace OrleansKv.Membership;
 
 /// <summary>A node's part in the gossip about members. Key: the node's name; pinned to it.</summary>
 [Alias("kv.IGossipGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public interface IGossipGrain : IGrainWithStringKey
+internal interface IGossipGrain : IGrainWithStringKey
 {
     /// <summary>Begins to gossip; nothing when it does already.</summary>
     [Alias("Start")]
@@ -30,8 +29,7 @@ public interface IGossipGrain : IGrainWithStringKey
 /// <param name="Members">The members; in a large cluster a part of them, another one each time.</param>
 /// <param name="IsWhole">True when the sender knows no other member.</param>
 [GenerateSerializer, Immutable, Alias("kv.GossipDigest")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record GossipDigest(
+internal sealed record GossipDigest(
     [property: Id(0)] ImmutableArray<MemberDigest> Members,
     [property: Id(1)] bool IsWhole)
 {
@@ -47,8 +45,7 @@ public sealed record GossipDigest(
 /// <param name="Heartbeat">The record's heartbeat.</param>
 /// <param name="FactsVersion">The version of the record's facts.</param>
 [GenerateSerializer, Immutable, Alias("kv.MemberDigest")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public readonly record struct MemberDigest(
+internal readonly record struct MemberDigest(
     [property: Id(0)] string Node,
     [property: Id(1)] long Incarnation,
     [property: Id(2)] MemberStatus Status,
@@ -60,8 +57,7 @@ public readonly record struct MemberDigest(
 /// <param name="Records">Records that the sender lacks; bounded: the rest comes with later exchanges.</param>
 /// <param name="Wanted">The members whose records the answering node lacks; bounded.</param>
 [GenerateSerializer, Immutable, Alias("kv.GossipReply")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record GossipReply(
+internal sealed record GossipReply(
     [property: Id(0)] ImmutableArray<MemberDigest> Newer,
     [property: Id(1)] ImmutableArray<MemberRecord> Records,
     [property: Id(2)] ImmutableArray<string> Wanted)
@@ -78,8 +74,7 @@ public sealed record GossipReply(
 /// <summary>Ends an exchange: the records that the other node wanted.</summary>
 /// <param name="Records">The records.</param>
 [GenerateSerializer, Immutable, Alias("kv.GossipDelta")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record GossipDelta([property: Id(0)] ImmutableArray<MemberRecord> Records);
+internal sealed record GossipDelta([property: Id(0)] ImmutableArray<MemberRecord> Records);
 
 /// <summary>What the cluster knows of a node: what nodes gossip.</summary>
 /// <param name="Node">The node's name.</param>
@@ -88,8 +83,7 @@ public sealed record GossipDelta([property: Id(0)] ImmutableArray<MemberRecord> 
 /// <param name="Heartbeat">Counts the node's gossip rounds.</param>
 /// <param name="Facts">What the node says of itself.</param>
 [GenerateSerializer, Immutable, Alias("kv.MemberRecord")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record MemberRecord(
+internal sealed record MemberRecord(
     [property: Id(0)] string Node,
     [property: Id(1)] long Incarnation,
     [property: Id(2)] MemberStatus Status,
@@ -98,7 +92,6 @@ public sealed record MemberRecord(
 
 /// <summary>What is believed of a node, in the order in which it counts within one incarnation: a later one is not taken back by an earlier one.</summary>
 [GenerateSerializer, Alias("kv.MemberStatus")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public enum MemberStatus
 {
     /// <summary>Nothing speaks against it.</summary>
@@ -122,8 +115,7 @@ public enum MemberStatus
 /// <param name="CompleteRanges">How many key ranges it holds complete as a home replica.</param>
 /// <param name="Suspicions">The nodes that it suspects, in the order of their names; bounded.</param>
 [GenerateSerializer, Immutable, Alias("kv.MemberFacts")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record MemberFacts(
+internal sealed record MemberFacts(
     [property: Id(0)] long Version,
     [property: Id(1)] string Zone,
     [property: Id(2)] int Weight,
@@ -164,8 +156,7 @@ public sealed record MemberFacts(
 /// <param name="Node">The node that is suspected.</param>
 /// <param name="Incarnation">The incarnation that is suspected: a higher one refutes it.</param>
 [GenerateSerializer, Immutable, Alias("kv.Suspicion")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public readonly record struct Suspicion([property: Id(0)] string Node, [property: Id(1)] long Incarnation);
+internal readonly record struct Suspicion([property: Id(0)] string Node, [property: Id(1)] long Incarnation);
 
 /// <summary>An entry of a node's membership history.</summary>
 /// <param name="At">When, by the clock of the node that saw it.</param>
@@ -173,8 +164,7 @@ public readonly record struct Suspicion([property: Id(0)] string Node, [property
 /// <param name="Node">To which node.</param>
 /// <param name="Incarnation">In which incarnation of that node.</param>
 [GenerateSerializer, Immutable, Alias("kv.MembershipEvent")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record MembershipEvent(
+internal sealed record MembershipEvent(
     [property: Id(0)] DateTimeOffset At,
     [property: Id(1)] MembershipEventKind Kind,
     [property: Id(2)] string Node,
@@ -182,8 +172,7 @@ public sealed record MembershipEvent(
 
 /// <summary>What happened to a node, as another or the node itself saw it.</summary>
 [GenerateSerializer, Alias("kv.MembershipEventKind")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public enum MembershipEventKind
+internal enum MembershipEventKind
 {
     /// <summary>The seeing node began to suspect it.</summary>
     Suspected,

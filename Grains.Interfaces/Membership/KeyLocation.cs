@@ -11,7 +11,6 @@ namespace OrleansKv.Membership;
 /// <param name="N">Home replicas, by the bucket's properties.</param>
 /// <param name="Replicas">The whole preference list, of 64 nodes at most; while the range moves, both lists.</param>
 [GenerateSerializer, Immutable, Alias("kv.LocateResult")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record LocateResult(
     [property: Id(0)] RequestError? Error,
     [property: Id(1)] ObjectKey Key,
@@ -27,7 +26,6 @@ public sealed record LocateResult(
 /// <param name="ETag">The entity tag of its version set, or null; equal tags mean equal versions.</param>
 /// <param name="Siblings">How many live values it holds.</param>
 [GenerateSerializer, Immutable, Alias("kv.ReplicaView")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record ReplicaView(
     [property: Id(0)] string Node,
     [property: Id(1)] bool IsHome,
@@ -37,7 +35,6 @@ public sealed record ReplicaView(
 
 /// <summary>What a node answered about a key.</summary>
 [GenerateSerializer, Alias("kv.ReplicaState")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public enum ReplicaState
 {
     /// <summary>It holds one or more live values.</summary>

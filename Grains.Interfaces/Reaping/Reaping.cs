@@ -5,8 +5,7 @@ namespace OrleansKv.Reaping;
 
 /// <summary>Forgets keys that were deleted or have expired, of the ranges of which its node is the first home replica. Key: the node's name; pinned to it.</summary>
 [Alias("kv.IReapGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public interface IReapGrain : IGrainWithStringKey
+internal interface IReapGrain : IGrainWithStringKey
 {
     /// <summary>Returns when the grain is there; its rounds then begin by themselves.</summary>
     [Alias("Start")]
@@ -30,7 +29,6 @@ public interface IReapGrain : IGrainWithStringKey
 /// <param name="LastRound">The age of the last round that came to its end; null before the first.</param>
 /// <param name="WaitsFor">Why the last round forgot nothing, such as a node that is down; null when nothing stood in its way.</param>
 [GenerateSerializer, Immutable, Alias("kv.ReapStatus")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record ReapStatus(
     [property: Id(0)] string Node,
     [property: Id(1)] long Pending,
@@ -60,8 +58,7 @@ public sealed record ReapStatus(
 
 /// <summary>A vnode's part in forgetting keys that were deleted or have expired. Key: <c>range@node</c>, see <see cref="KeyRangeId"/>.</summary>
 [Alias("kv.IReplicaReapGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public interface IReplicaReapGrain : IGrainWithStringKey
+internal interface IReplicaReapGrain : IGrainWithStringKey
 {
     /// <summary>Lists keys of which everything that the replica holds has read as deleted since before an instant.</summary>
     [Alias("ListEnded"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
@@ -81,8 +78,7 @@ public interface IReplicaReapGrain : IGrainWithStringKey
 /// <param name="Keys">Those that have, as many as were asked for.</param>
 /// <param name="Pending">Keys that hold nothing but tombstones and values that expire, these included.</param>
 [GenerateSerializer, Immutable, Alias("kv.EndedKeysReply")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record EndedKeysReply(
+internal sealed record EndedKeysReply(
     [property: Id(0)] ExchangeStatus Status,
     [property: Id(1)] ImmutableArray<EndedKey> Keys,
     [property: Id(2)] int Pending);
@@ -92,8 +88,7 @@ public sealed record EndedKeysReply(
 /// <param name="Digest">The digest of its version set.</param>
 /// <param name="N">The number of its home replicas.</param>
 [GenerateSerializer, Immutable, Alias("kv.EndedKey")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record EndedKey(
+internal sealed record EndedKey(
     [property: Id(0)] ObjectKey Key,
     [property: Id(1)] uint Digest,
     [property: Id(2)] int N);
@@ -102,8 +97,7 @@ public sealed record EndedKey(
 /// <param name="Status">Whether it could tell.</param>
 /// <param name="Keys">What it holds, in the order of the question; empty when it could not tell.</param>
 [GenerateSerializer, Immutable, Alias("kv.HeldKeysReply")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record HeldKeysReply(
+internal sealed record HeldKeysReply(
     [property: Id(0)] ExchangeStatus Status,
     [property: Id(1)] ImmutableArray<HeldKey> Keys);
 
@@ -111,7 +105,6 @@ public sealed record HeldKeysReply(
 /// <param name="IsHeld">True when it holds something, or a write of the key is under way.</param>
 /// <param name="Digest">The digest of its version set; 0, which no key that has ended has, while a write is under way.</param>
 [GenerateSerializer, Immutable, Alias("kv.HeldKey")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public readonly record struct HeldKey(
+internal readonly record struct HeldKey(
     [property: Id(0)] bool IsHeld,
     [property: Id(1)] uint Digest);

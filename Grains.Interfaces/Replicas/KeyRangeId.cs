@@ -5,8 +5,7 @@ namespace OrleansKv.Replicas;
 /// <summary>The grain key of a vnode: <c>range@node</c>.</summary>
 /// <param name="Range">The key range, from 0.</param>
 /// <param name="Node">The node's name.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public readonly record struct KeyRangeId(int Range, string Node)
+internal readonly record struct KeyRangeId(int Range, string Node)
 {
     /// <summary>Reads a grain key.</summary>
     /// <exception cref="FormatException">The text is not <c>range@node</c>.</exception>

@@ -10,8 +10,7 @@ namespace OrleansKv.Replicas;
 /// one does not fill its callers' memory.
 /// </summary>
 [Alias("kv.IKeyRangeGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public interface IKeyRangeGrain : IGrainWithStringKey
+internal interface IKeyRangeGrain : IGrainWithStringKey
 {
     /// <summary>The longest that a caller waits for an answer, as a time span in words.</summary>
     const string LongestCall = "00:00:10";
@@ -67,8 +66,7 @@ public interface IKeyRangeGrain : IGrainWithStringKey
 /// <summary>Calls that share a message, or the answers to them.</summary>
 /// <param name="Value">The bytes of the calls, one after the other; in an answer, one byte for each call.</param>
 [GenerateSerializer(IncludePrimaryConstructorParameters = false), Immutable, Alias("kv.CallBatch")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record CallBatch(ImmutableArray<byte> Value)
+internal sealed record CallBatch(ImmutableArray<byte> Value)
 {
     /// <summary>What is sent: Orleans writes an array of bytes in one piece, and an immutable one byte by byte.</summary>
     [Id(0)]
@@ -94,8 +92,7 @@ public sealed record CallBatch(ImmutableArray<byte> Value)
 /// <param name="KnownDigest">In the place of <paramref name="Known"/>, its digest: a replica that holds something else refuses the write.
 /// Null where there is no such condition.</param>
 [GenerateSerializer, Immutable, Alias("kv.WriteCommand")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record WriteCommand(
+internal sealed record WriteCommand(
     [property: Id(0)] ObjectKey Key,
     [property: Id(1)] ValueContent Content,
     [property: Id(2)] CausalContext Context,
@@ -131,7 +128,6 @@ internal sealed record WriteId([property: Id(0)] ulong Key, [property: Id(1)] ui
 /// <param name="MustBeAbsent"><c>If-None-Match: *</c>: the key has no live value.</param>
 /// <param name="ETags"><c>If-Match</c>: the present entity tag is one of these; a single <c>*</c> means that the key has a live value. Empty: no such condition.</param>
 [GenerateSerializer, Immutable, Alias("kv.Precondition")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record Precondition(
     [property: Id(0)] bool MustBeAbsent,
     [property: Id(1)] ImmutableArray<string> ETags);
@@ -140,8 +136,7 @@ public sealed record Precondition(
 /// <param name="Targets">The nodes of those home replicas, at least one: each is to have the write as soon as it can be reached.</param>
 /// <param name="N">The number of home replicas that the key's bucket has.</param>
 [GenerateSerializer, Immutable, Alias("kv.StandIn")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record StandIn(
+internal sealed record StandIn(
     [property: Id(0)] ImmutableArray<string> Targets,
     [property: Id(1)] int N);
 
@@ -150,8 +145,7 @@ public sealed record StandIn(
 /// <param name="Set">The key's version set after the write, to be merged into the other replicas; null unless it is stored, or may be after all, as other writes build on one that the store then does not take.</param>
 /// <param name="Dot">The dot minted for the write; meaningful with a set.</param>
 [GenerateSerializer, Immutable, Alias("kv.WriteReply")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record WriteReply(
+internal sealed record WriteReply(
     [property: Id(0)] WriteStatus Status,
     [property: Id(1)] VersionSet? Set,
     [property: Id(2)] Dot Dot)
@@ -163,8 +157,7 @@ public sealed record WriteReply(
 
 /// <summary>How a replica answered a write.</summary>
 [GenerateSerializer, Alias("kv.WriteStatus")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public enum WriteStatus
+internal enum WriteStatus
 {
     /// <summary>Stored, durably as the node's store defines it.</summary>
     Stored,
@@ -244,8 +237,7 @@ public enum WriteStatus
 /// <param name="RingVersion">The version of the ring by which the sender chose this replica.</param>
 /// <param name="StandIn">Whom the replica stands in for; null for a home replica.</param>
 [GenerateSerializer, Immutable, Alias("kv.MergeCommand")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record MergeCommand(
+internal sealed record MergeCommand(
     [property: Id(0)] ObjectKey Key,
     [property: Id(1)] VersionSet Set,
     [property: Id(2)] ConflictPolicy Conflict,
@@ -273,8 +265,7 @@ public sealed record MergeCommand(
 /// <param name="Set">What the replica knows; null unless found.</param>
 /// <param name="CompleteUpTo">The largest N of a bucket of which the replica lacks nothing that its node acknowledged; it does not count where a read of a bucket with a larger one is to be strict.</param>
 [GenerateSerializer, Immutable, Alias("kv.ReadReply")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record ReadReply(
+internal sealed record ReadReply(
     [property: Id(0)] ReadStatus Status,
     [property: Id(1)] VersionSet? Set,
     [property: Id(2)] int CompleteUpTo = int.MaxValue)
@@ -298,8 +289,7 @@ public sealed record ReadReply(
 
 /// <summary>How a replica answered a read.</summary>
 [GenerateSerializer, Alias("kv.ReadStatus")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public enum ReadStatus
+internal enum ReadStatus
 {
     /// <summary>The replica knows the key; tombstones count.</summary>
     Found,

@@ -5,8 +5,7 @@ namespace OrleansKv.Ring;
 
 /// <summary>A node's part in the agreement on the ring: the same grain as <see cref="IRingGrain"/>, as other nodes call it. Key: the node's name; pinned to it.</summary>
 [Alias("kv.IRingAgreementGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public interface IRingAgreementGrain : IGrainWithStringKey
+internal interface IRingAgreementGrain : IGrainWithStringKey
 {
     /// <summary>The newest state that the node knows. It takes the given one, where that is newer.</summary>
     [Alias("Sync")]
@@ -36,8 +35,7 @@ public interface IRingAgreementGrain : IGrainWithStringKey
 /// <param name="Plans">The plans that are not done, and the last ones that are, from the oldest to the newest.</param>
 /// <param name="Former">The nodes that were members, from the oldest to the newest; bounded.</param>
 [GenerateSerializer, Immutable, Alias("kv.RingState")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record RingState(
+internal sealed record RingState(
     [property: Id(0)] long Version,
     [property: Id(1)] ImmutableArray<RingMembership> Memberships,
     [property: Id(2)] ImmutableArray<RangePlacement> Ranges,
@@ -61,8 +59,7 @@ public sealed record RingState(
 /// <param name="Id">Rises with every membership; never used twice.</param>
 /// <param name="Members">The members, in the order of their names.</param>
 [GenerateSerializer, Immutable, Alias("kv.RingMembership")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record RingMembership(
+internal sealed record RingMembership(
     [property: Id(0)] long Id,
     [property: Id(1)] ImmutableArray<RingVersionMember> Members);
 
@@ -72,7 +69,6 @@ public sealed record RingMembership(
 /// <param name="Zone">Its zone.</param>
 /// <param name="Identity">What tells its data directory from another one of the same name; null while it has not been heard.</param>
 [GenerateSerializer, Immutable, Alias("kv.RingVersionMember")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record RingVersionMember(
     [property: Id(0)] string Node,
     [property: Id(1)] int Weight,
@@ -86,8 +82,7 @@ public sealed record RingVersionMember(
 /// <param name="Target">While they move, the membership by which they are to lie; else 0.</param>
 /// <param name="Phase">How far the move is.</param>
 [GenerateSerializer, Immutable, Alias("kv.RangePlacement")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record RangePlacement(
+internal sealed record RangePlacement(
     [property: Id(0)] int Count,
     [property: Id(1)] long Version,
     [property: Id(2)] long Membership,
@@ -100,8 +95,7 @@ public sealed record RangePlacement(
 /// <param name="WasRemoved">True when it was given up for dead: nobody waits for it, and it may not come back.</param>
 /// <param name="Version">The version of the ring in which that happened.</param>
 [GenerateSerializer, Immutable, Alias("kv.FormerMember")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record FormerMember(
+internal sealed record FormerMember(
     [property: Id(0)] string Node,
     [property: Id(1)] string? Identity,
     [property: Id(2)] bool WasRemoved,
@@ -111,8 +105,7 @@ public sealed record FormerMember(
 /// <param name="Round">Counts attempts.</param>
 /// <param name="Node">Who proposes: no two nodes have the same rank.</param>
 [GenerateSerializer, Immutable, Alias("kv.RingBallot")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record RingBallot([property: Id(0)] long Round, [property: Id(1)] string Node);
+internal sealed record RingBallot([property: Id(0)] long Round, [property: Id(1)] string Node);
 
 /// <summary>A member's answer to a proposal for the ring's next version.</summary>
 /// <param name="IsGiven">True when it promised, or accepted.</param>
@@ -122,8 +115,7 @@ public sealed record RingBallot([property: Id(0)] long Round, [property: Id(1)] 
 /// <param name="Accepted">What it has accepted; null for nothing.</param>
 /// <param name="Refusal">Why it has no vote; null when it has.</param>
 [GenerateSerializer, Immutable, Alias("kv.RingVote")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record RingVote(
+internal sealed record RingVote(
     [property: Id(0)] bool IsGiven,
     [property: Id(1)] RingState? Newer,
     [property: Id(2)] RingBallot? Promised,
@@ -148,8 +140,7 @@ public sealed record RingVote(
 /// <param name="Zone">The zone that it is configured for.</param>
 /// <param name="HoldsKeys">True when its store is not empty.</param>
 [GenerateSerializer, Immutable, Alias("kv.NodeIntroduction")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record NodeIntroduction(
+internal sealed record NodeIntroduction(
     [property: Id(0)] string Cluster,
     [property: Id(1)] int KeyRanges,
     [property: Id(2)] int TokensPerWeight,

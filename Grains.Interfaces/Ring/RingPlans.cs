@@ -5,7 +5,6 @@ namespace OrleansKv.Ring;
 
 /// <summary>Plans of changes of the ring, on the silo that took the call.</summary>
 [Alias("kv.IPlanGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public interface IPlanGrain : IGrainWithIntegerKey
 {
     /// <summary>Makes a plan; nothing moves yet.</summary>
@@ -34,8 +33,7 @@ public interface IPlanGrain : IGrainWithIntegerKey
 /// <param name="Id">With which plan; null for all of them, or a new one.</param>
 /// <param name="Changes">What a new plan is to change.</param>
 [GenerateSerializer, Immutable, Alias("kv.RingPlanRequest")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record RingPlanRequest(
+internal sealed record RingPlanRequest(
     [property: Id(0)] RingPlanAction Action,
     [property: Id(1)] string? Id = null,
     [property: Id(2)] ImmutableArray<RingChange> Changes = default)
@@ -47,8 +45,7 @@ public sealed record RingPlanRequest(
 
 /// <summary>What can be done with a plan. The value is sent.</summary>
 [GenerateSerializer, Alias("kv.RingPlanAction")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public enum RingPlanAction
+internal enum RingPlanAction
 {
     /// <summary>It is shown.</summary>
     Show = 0,
@@ -69,7 +66,6 @@ public enum RingPlanAction
 /// <param name="RingVersion">The version of the ring.</param>
 /// <param name="Plans">The plans that were asked for.</param>
 [GenerateSerializer, Immutable, Alias("kv.RingPlanReply")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record RingPlanReply(
     [property: Id(0)] string? Refusal,
     [property: Id(1)] bool IsUnknown,
@@ -91,7 +87,6 @@ public sealed record RingPlanReply(
 /// <param name="Moving">The key ranges that do not, in the order of the danger that they are in.</param>
 /// <param name="LongestSeconds">How long it takes while clients wait longer than usual all the time; 0 once it is committed.</param>
 [GenerateSerializer, Immutable, Alias("kv.RingPlanView")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record RingPlanView(
     [property: Id(0)] RingPlan Plan,
     [property: Id(1)] ImmutableArray<NodeGain> Nodes,
@@ -125,7 +120,6 @@ public sealed record RingPlanView(
 /// <param name="GainedBytes">Bytes of those that are new, as far as is known.</param>
 /// <param name="LostBytes">Bytes of those that it loses, as far as is known.</param>
 [GenerateSerializer, Immutable, Alias("kv.NodeGain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record NodeGain(
     [property: Id(0)] string Node,
     [property: Id(1)] int Before,
@@ -143,7 +137,6 @@ public sealed record NodeGain(
 /// <param name="Keys">Keys that were brought so far, or are still to be dropped.</param>
 /// <param name="WaitsFor">What it waits for; null when it is about to go on.</param>
 [GenerateSerializer, Immutable, Alias("kv.RangeMoveView")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record RangeMoveView(
     [property: Id(0)] int Range,
     [property: Id(1)] MovePhase Phase,
@@ -164,7 +157,6 @@ public sealed record RangeMoveView(
 /// <param name="EndedAt">When it was done or cancelled.</param>
 /// <param name="Before">The members that it was made for, in the order of their names.</param>
 [GenerateSerializer, Immutable, Alias("kv.RingPlan")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record RingPlan(
     [property: Id(0)] string Id,
     [property: Id(1)] RingPlanStatus Status,
@@ -179,7 +171,6 @@ public sealed record RingPlan(
 
 /// <summary>How far a plan is. The value is stored and sent.</summary>
 [GenerateSerializer, Alias("kv.RingPlanStatus")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public enum RingPlanStatus
 {
     /// <summary>It can be looked at; nothing has happened.</summary>
@@ -203,7 +194,6 @@ public enum RingPlanStatus
 /// <param name="By">Of a replacement: the node that comes.</param>
 /// <param name="GivesUp">True when the node counts as dead for good: nobody waits for it, and it may not come back. Of a replacement that is settled when the plan is made: it is so where the node was down then.</param>
 [GenerateSerializer, Immutable, Alias("kv.RingChange")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record RingChange(
     [property: Id(0)] RingChangeKind Kind,
     [property: Id(1)] string Node,
@@ -214,7 +204,6 @@ public sealed record RingChange(
 
 /// <summary>A kind of change of the ring. The value is stored and sent.</summary>
 [GenerateSerializer, Alias("kv.RingChangeKind")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public enum RingChangeKind
 {
     /// <summary>A node becomes a member.</summary>
@@ -239,8 +228,7 @@ public enum RingChangeKind
 /// <param name="Identity">What tells its data directory from others of the same name; null while that is not durable.</param>
 /// <param name="Ranges">The key ranges that move and that it has a part in, in their order.</param>
 [GenerateSerializer, Immutable, Alias("kv.MoveReport")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record MoveReport(
+internal sealed record MoveReport(
     [property: Id(0)] string Node,
     [property: Id(1)] long Version,
     [property: Id(2)] string? Identity,
@@ -258,8 +246,7 @@ public sealed record MoveReport(
 /// <param name="Keys">The keys that it holds of the range.</param>
 /// <param name="WaitsFor">Why it is not done; null when it is.</param>
 [GenerateSerializer, Immutable, Alias("kv.RangeMoveReport")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record RangeMoveReport(
+internal sealed record RangeMoveReport(
     [property: Id(0)] int Range,
     [property: Id(1)] long Version,
     [property: Id(2)] bool IsDone,
@@ -268,7 +255,6 @@ public sealed record RangeMoveReport(
 
 /// <summary>How far a key range is on its way from one preference list to another. The value is stored and sent.</summary>
 [GenerateSerializer, Alias("kv.MovePhase")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public enum MovePhase
 {
     /// <summary>It does not move.</summary>

@@ -8,8 +8,7 @@ namespace OrleansKv.Ring;
 
 /// <summary>A node's place in the ring: its vnode tokens and the membership they were derived from. Key: the node's name; pinned to it.</summary>
 [Alias("kv.IRingGrain")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public interface IRingGrain : IGrainWithStringKey
+internal interface IRingGrain : IGrainWithStringKey
 {
     /// <summary>The ring as this node computes it.</summary>
     [Alias("GetRing")]
@@ -83,7 +82,6 @@ public interface IRingGrain : IGrainWithStringKey
 /// <param name="Members">The nodes in the ring with their balance.</param>
 /// <param name="Ranges">The preference list of every key range, in the order of the ranges.</param>
 [GenerateSerializer, Immutable, Alias("kv.RingView")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record RingView(
     [property: Id(0)] long Version,
     [property: Id(1)] string Digest,
@@ -100,7 +98,6 @@ public sealed record RingView(
 /// <param name="WeightedShare">The key ranges that its weight alone would give it.</param>
 /// <param name="FairShare">The key ranges that its weight gives it under the limits of distinct nodes and zones.</param>
 [GenerateSerializer, Immutable, Alias("kv.RingMemberView")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record RingMemberView(
     [property: Id(0)] string Node,
     [property: Id(1)] string Zone,
@@ -124,7 +121,6 @@ public sealed record RingMemberView(
 /// <param name="Start">Its first position on the 128-bit ring, as 32 hexadecimal digits.</param>
 /// <param name="PreferenceList">The nodes in preference order: home replicas first, then the nearest fallbacks; at most 7.</param>
 [GenerateSerializer, Immutable, Alias("kv.KeyRangeView")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record KeyRangeView(
     [property: Id(0)] int Range,
     [property: Id(1)] string Start,
@@ -134,24 +130,21 @@ public sealed record KeyRangeView(
 /// <param name="Node">The node.</param>
 /// <param name="Tokens">Positions on the 128-bit ring, ascending, as 32 hexadecimal digits each.</param>
 [GenerateSerializer, Immutable, Alias("kv.TokensView")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record TokensView(
+internal sealed record TokensView(
     [property: Id(0)] string Node,
     [property: Id(1)] ImmutableArray<string> Tokens);
 
 /// <summary>The rings that a node has gone by.</summary>
 /// <param name="Versions">From the oldest that is kept to the present one.</param>
 [GenerateSerializer, Immutable, Alias("kv.RingHistoryView")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record RingHistoryView([property: Id(0)] ImmutableArray<RingVersionView> Versions);
+internal sealed record RingHistoryView([property: Id(0)] ImmutableArray<RingVersionView> Versions);
 
 /// <summary>A ring that a node has gone by.</summary>
 /// <param name="Version">The ring's version.</param>
 /// <param name="Since">When the node first went by it, by the node's clock.</param>
 /// <param name="Members">The membership that it was derived from, in the ring's order.</param>
 [GenerateSerializer, Immutable, Alias("kv.RingVersionView")]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record RingVersionView(
+internal sealed record RingVersionView(
     [property: Id(0)] long Version,
     [property: Id(1)] DateTimeOffset Since,
     [property: Id(2)] ImmutableArray<RingVersionMember> Members);

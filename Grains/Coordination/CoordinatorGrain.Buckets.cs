@@ -1,7 +1,7 @@
 namespace OrleansKv.Coordination;
 
 /// <summary>Reads and changes the properties of buckets.</summary>
-public sealed partial class CoordinatorGrain : IBucketGrain
+internal sealed partial class CoordinatorGrain : IBucketGrain
 {
     /// <inheritdoc/>
     public ValueTask<BucketResult> GetBucketAsync(string bucket, CancellationToken cancellationToken) => RunAsync(

@@ -7,7 +7,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Coordination;
 
 /// <summary>Bulk writes. Keys that a <see cref="BulkWrite"/> does not take go the usual way.</summary>
-public sealed partial class CoordinatorGrain : IBulkGrain
+internal sealed partial class CoordinatorGrain : IBulkGrain
 {
     private const int SinglePutsAtOnce = 32;
 

@@ -5,7 +5,7 @@ using OrleansKv.Telemetry;
 
 namespace OrleansKv.Coordination;
 
-public sealed partial class CoordinatorGrain : IRedisGrain
+internal sealed partial class CoordinatorGrain : IRedisGrain
 {
     ValueTask<CommandResult> IRedisGrain.RunAsync(ObjectKey key, CommandBatch batch, CancellationToken cancellationToken) =>
         _runner.MeasureAsync(

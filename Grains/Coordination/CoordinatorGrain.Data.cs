@@ -3,7 +3,7 @@ using OrleansKv.DataTypes;
 namespace OrleansKv.Coordination;
 
 /// <summary>What plain requests do with values that merge by themselves: they read them as JSON and delete them.</summary>
-public sealed partial class CoordinatorGrain
+internal sealed partial class CoordinatorGrain
 {
     private async Task<GetResult> GetDataAsync(GetRequest request, DataTarget target) =>
         DataGrain.CheckKey(request.Key) is { } badKey ? Failed(badKey) : _data.ResultOf(await _data.ReadAsync(target));

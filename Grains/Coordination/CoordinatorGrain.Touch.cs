@@ -5,7 +5,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Coordination;
 
 /// <summary>Renews how long a value lives, without its bytes going to the client and back.</summary>
-public sealed partial class CoordinatorGrain
+internal sealed partial class CoordinatorGrain
 {
     /// <summary>
     /// A touched value gets this part of its time to live on top. Until that has passed, further touches find enough left, and write

@@ -4,7 +4,7 @@ using OrleansKv.Transactions;
 
 namespace OrleansKv.Coordination;
 
-public sealed partial class CoordinatorGrain : ITransactionGrain
+internal sealed partial class CoordinatorGrain : ITransactionGrain
 {
     private readonly ClientTransactions _transactions = services.GetRequiredService<ClientTransactions>();
     private readonly TransactionRunner _plans = services.GetRequiredService<TransactionRunner>();

@@ -18,8 +18,7 @@ namespace OrleansKv.Coordination;
 /// for; what it started ends by itself within its deadline.
 /// </summary>
 [StatelessWorker(-1, removeIdleWorkers: false), Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain, ICoordinatorGrain, IOpenToClients
+internal sealed partial class CoordinatorGrain(IServiceProvider services) : Grain, ICoordinatorGrain, IOpenToClients
 {
     private readonly Peers _peers = services.GetRequiredService<Peers>();
     private readonly QuorumReader _reader = services.GetRequiredService<QuorumReader>();

@@ -10,8 +10,7 @@ using OrleansKv.Usage;
 namespace OrleansKv.DataTypes;
 
 /// <summary>Runs requests for values that merge by themselves, as <see cref="CoordinatorGrain"/> does all others.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGrain, IExtendedDataGrain, IOpenToClients
+internal sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGrain, IExtendedDataGrain, IOpenToClients
 {
     private const string NoType =
         "The bucket has no type: its values are bytes. One with 'conflict' \"merge\" and a 'type' has counters, registers, sets or maps.";

@@ -20,8 +20,7 @@ namespace OrleansKv.AntiEntropy;
 /// Runs a node's hinted handoff and anti-entropy; pinned to the node. A reminder starts each round of either.
 /// Reentrant: exchanges run beside each other and beside questions about them.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing ring, INodeStore store, IServiceProvider services)
+internal sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing ring, INodeStore store, IServiceProvider services)
     : PinnedGrain, IAntiEntropyGrain, INodePaceGrain, IRemindable
 {
     internal const string HandoffReminder = "handoff";

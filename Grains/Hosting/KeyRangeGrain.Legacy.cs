@@ -6,7 +6,7 @@ using OrleansKv.Reaping;
 namespace OrleansKv.Replicas;
 
 /// <summary>Public methods of earlier releases, which programs may still call.</summary>
-public sealed partial class KeyRangeGrain
+internal sealed partial class KeyRangeGrain
 {
     private ReapingByName _reapingByName = null!;
 

@@ -20,8 +20,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Replicas;
 
 /// <summary>A vnode as a grain. It connects a replica with its observers, and passes each call to the mechanism that serves it.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed partial class KeyRangeGrain(
+internal sealed partial class KeyRangeGrain(
     INodeStore store, CurrentRing ring, HybridLogicalClock clock, TimeProvider time, VersioningOptions options, StoreFailure failure,
     HintTable hints, RangeCompleteness completeness, OwnReplicas replicas, ILogger<KeyRangeGrain> logger)
     : PinnedGrain, IKeyRangeGrain, IReplicaExchangeGrain, IReplicaReapGrain, IReplicaHandOverGrain, IReplicaListGrain, IReapPageGrain,

@@ -3,8 +3,7 @@ using OrleansKv.Replicas;
 namespace OrleansKv.AntiEntropy;
 
 /// <summary>The hash by which replicas name a key to each other: the same on every node, in every process, on every machine.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class KeyHash
+internal static class KeyHash
 {
     private const ulong FnvOffset = 14_695_981_039_346_656_037;
     private const ulong FnvPrime = 1_099_511_628_211;

@@ -3,8 +3,7 @@ using System.Runtime.CompilerServices;
 namespace OrleansKv.Configuration;
 
 /// <summary>The one way to refuse an option that is out of bounds.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class OptionRange
+internal static class OptionRange
 {
     /// <summary>Checks that an option lies between two bounds, both included.</summary>
     /// <exception cref="ArgumentOutOfRangeException">It does not; the message names the option and its bounds.</exception>

@@ -3,8 +3,7 @@ using System.Collections.Concurrent;
 namespace OrleansKv.Replicas;
 
 /// <summary>The replicas that have been activated on this node: its coordinators read from them without a message.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class OwnReplicas
+internal sealed class OwnReplicas
 {
     private readonly ConcurrentDictionary<int, Replica> _byRange = new();
 

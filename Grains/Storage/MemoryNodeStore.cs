@@ -8,8 +8,7 @@ namespace OrleansKv.Storage;
 
 /// <summary>A store that lives as long as its silo: for tests and trials. A restarted node comes back empty, with a new epoch.</summary>
 /// <param name="actor">The node with an epoch that no other store of the node ever has.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class MemoryNodeStore(Actor actor) : INodeStore
+internal sealed class MemoryNodeStore(Actor actor) : INodeStore
 {
     private readonly ConcurrentDictionary<int, MemoryRangeStore> _ranges = new();
 

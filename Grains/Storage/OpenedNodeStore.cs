@@ -71,8 +71,7 @@ internal sealed class OpenedNodeStore(Func<ValueTask<INodeStore>> open) : INodeS
 /// <param name="lifetime">The node's host; null where something else looks after the node.</param>
 /// <param name="silo">The node.</param>
 /// <param name="logger">Where the end is announced.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class StoreFailure(ILocalSiloDetails silo, ILogger<StoreFailure> logger, IHostApplicationLifetime? lifetime = null)
+internal sealed class StoreFailure(ILocalSiloDetails silo, ILogger<StoreFailure> logger, IHostApplicationLifetime? lifetime = null)
 {
     private int _isReported;
 

@@ -9,15 +9,14 @@ namespace OrleansKv.Infra;
 /// <summary>The public types of Grains and Grains.Interfaces.</summary>
 public sealed class PublicSurfaceTests
 {
-    /// <summary>Earlier releases made these public by accident. The number never changes: none may go, and none may come.</summary>
-    private const int HiddenTypes = 217;
-
-    /// <summary>What the guides have applications use, and what a store of their own throws.</summary>
+    /// <summary>What the guides have applications use, what a store of their own throws, and the grains for Orleans clients.</summary>
     private static readonly string[] EntryPoints =
     [
         "KvSiloBuilderExtensions", "StoreSiloBuilderExtensions", "KvTlsExtensions", "KvSeedsExtensions", "ValueMergeCheck",
         "PinnedAttribute", "PinnedGrain", "INodeStore", "RecordDamagedException", "StoreFailedException", "StoreFullException",
         "StoreOverloadedException", "StoreUnavailableException", "StoreUnusableException",
+        "ICoordinatorGrain", "IDataGrain", "IListingGrain", "IClusterGrain", "IAccessGrain", "IPlanGrain", "IRepairGrain", "IRestoreGrain",
+        "AccessRefusedException",
     ];
 
     private static readonly HashSet<Type> Public =
@@ -27,14 +26,12 @@ public sealed class PublicSurfaceTests
     ];
 
     [Fact]
-    public void IntelliSense_shows_only_the_entry_points_and_what_their_signatures_need()
+    public void Only_the_entry_points_and_what_their_signatures_need_are_public()
     {
         var needed = new HashSet<Type>();
         foreach (var name in EntryPoints) Need(Public.Single(type => type.Name == name));
 
-        Assert.Empty(Public.Where(type => IsHidden(type) == needed.Contains(type)).Select(static type => IsHidden(type)
-            ? $"{type.Name} is hidden, but applications need it."
-            : $"Make {type.Name} internal, or an entry point."));
+        Assert.Empty(Public.Except(needed).Select(static type => $"Make {type.Name} internal, or an entry point."));
 
         void Need(Type? type)
         {
@@ -47,7 +44,7 @@ public sealed class PublicSurfaceTests
     }
 
     [Fact]
-    public void A_new_type_cannot_become_public_by_hiding() => Assert.Equal(HiddenTypes, Public.Count(IsHidden));
+    public void No_public_type_is_hidden_from_IntelliSense() => Assert.DoesNotContain(Public, IsHidden);
 
     private static bool IsHidden(Type type) =>
         type.GetCustomAttribute<EditorBrowsableAttribute>(inherit: false)?.State == EditorBrowsableState.Never;

@@ -5,8 +5,7 @@ namespace OrleansKv.Pacing;
 /// requests get faster and in minutes when they get slower: otherwise the work that slows them down would itself become what is usual. Recorded by coordinators on many threads without a lock.
 /// </summary>
 /// <param name="time">The clock.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class ForegroundLatency(TimeProvider time)
+internal sealed class ForegroundLatency(TimeProvider time)
 {
     /// <summary>The largest share while there are clients.</summary>
     internal const double ShareWithClients = 0.75;

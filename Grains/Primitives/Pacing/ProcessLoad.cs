@@ -4,8 +4,7 @@ namespace OrleansKv.Pacing;
 /// Counts the requests that a front door hands to several nodes in its process. These nodes share the cores. So each of them counts as
 /// busy when the process is, even if it runs only one request itself.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class ProcessLoad
+internal sealed class ProcessLoad
 {
     private int _requests;
 

@@ -4,8 +4,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Coordination;
 
 /// <summary>What bucket properties must satisfy.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class BucketRules
+internal static class BucketRules
 {
     /// <summary>The most home replicas that a bucket may ask for.</summary>
     public const int MaxN = 7;
@@ -65,8 +64,7 @@ public static class BucketRules
 }
 
 /// <summary>What quorum sizes come to (DeCandia et al., "Dynamo", section 4.5).</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class QuorumArithmetic
+internal static class QuorumArithmetic
 {
     /// <summary>
     /// How many of n replicas a size asks for; more than n, or less than 1, when it is out of bounds. A local quorum is one replica at

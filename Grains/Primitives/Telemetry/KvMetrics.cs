@@ -5,8 +5,7 @@ using System.Runtime.CompilerServices;
 namespace OrleansKv.Telemetry;
 
 /// <summary>The metrics of OrleansKv, on one meter. No tag ever holds a key or a value.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class KvMetrics
+internal static class KvMetrics
 {
     /// <summary>The name of the meter, and of the activity source.</summary>
     public const string Name = "OrleansKv";

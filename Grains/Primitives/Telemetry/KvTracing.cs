@@ -5,8 +5,7 @@ using OrleansKv.Coordination;
 namespace OrleansKv.Telemetry;
 
 /// <summary>The traces of OrleansKv, from one activity source. No tag ever holds a key, a bucket or a value.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class KvTracing
+internal static class KvTracing
 {
     private static readonly ActivitySource Source = new(KvMetrics.Name);
 

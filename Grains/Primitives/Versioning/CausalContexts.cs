@@ -6,8 +6,7 @@ namespace OrleansKv.Versioning;
 /// by a vector entry that covers it, never because it looks like the next one: a key's counters have gaps, so the number
 /// below may be a version that somebody else has not seen.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class CausalContexts
+internal static class CausalContexts
 {
     /// <summary>Most vectors have no more entries, and need no binary search.</summary>
     private const int ScannedEntries = 8;

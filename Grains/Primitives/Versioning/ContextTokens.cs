@@ -14,8 +14,7 @@ namespace OrleansKv.Versioning;
 /// bucket, the key and all of that; so a token is good for one object of one cluster, and only as it was given out.
 /// Safe for concurrent use.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class ContextTokens
+internal sealed class ContextTokens
 {
     /// <summary>The longest token, in characters: what fits into a request header of common servers and proxies.</summary>
     public const int MaxLength = 8192;

@@ -7,8 +7,7 @@ namespace OrleansKv.Versioning;
 /// </summary>
 /// <param name="time">The physical clock.</param>
 /// <param name="maxDrift">How far ahead of the physical clock another's reading is followed.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class HybridLogicalClock(TimeProvider time, TimeSpan maxDrift)
+internal sealed class HybridLogicalClock(TimeProvider time, TimeSpan maxDrift)
 {
     private long _last;
 

@@ -3,8 +3,7 @@ namespace OrleansKv.Versioning;
 /// <summary>A counter that lasts as long as the object, for stores that keep nothing. Safe for concurrent use.</summary>
 /// <param name="actor">The actor; its epoch must be new whenever the counter is.</param>
 /// <param name="highWaterMark">The last counter handed out before.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class InMemoryDotCounter(Actor actor, ulong highWaterMark = 0) : IDotCounter
+internal sealed class InMemoryDotCounter(Actor actor, ulong highWaterMark = 0) : IDotCounter
 {
     /// <summary>Far from the epoch of another counter, which is made from the time.</summary>
     private const ulong EpochStep = 1UL << 40;

@@ -1,8 +1,7 @@
 namespace OrleansKv.Versioning;
 
 /// <summary>The values of a version set, apart from its causality.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class LiveValues
+internal static class LiveValues
 {
     /// <summary>What takes the place of an evicted value: an empty one that expired long ago. Every release reads it as that.</summary>
     internal static readonly ValueContent Evicted = ValueChecksum.Create([], null, expiresAt: 1);

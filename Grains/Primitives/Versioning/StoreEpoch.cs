@@ -1,8 +1,7 @@
 namespace OrleansKv.Versioning;
 
 /// <summary>Makes the epochs of stores.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class StoreEpoch
+internal static class StoreEpoch
 {
     /// <summary>
     /// Makes an epoch: the time in seconds above 32 random bits, so that two stores of one node differ although they know

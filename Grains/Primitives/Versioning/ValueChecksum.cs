@@ -9,8 +9,7 @@ namespace OrleansKv.Versioning;
 /// the trailer, which then says so too. The coordinator makes it; every replica
 /// and reader verifies it.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class ValueChecksum
+internal static class ValueChecksum
 {
     private const int StackBytes = 256;
 

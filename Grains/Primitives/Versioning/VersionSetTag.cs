@@ -9,8 +9,7 @@ namespace OrleansKv.Versioning;
 /// The entity tag of a version set: a digest of the dots of its siblings. Two replicas, or two readings, with the same
 /// surviving versions have the same tag; any other write gives another, and so does the expiry of one of several values.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class VersionSetTag
+internal static class VersionSetTag
 {
     private const int DigestBytes = 12;
     private const int StackBytes = 512;

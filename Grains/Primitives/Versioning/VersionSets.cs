@@ -7,8 +7,7 @@ namespace OrleansKv.Versioning;
 /// Version Vectors"), with one context for all siblings (Almeida et al., "Scalable and Accurate Causality Tracking for
 /// Eventually Consistent Stores"). A set is never changed; each operation returns another, or the same when nothing changes.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class VersionSets
+internal static class VersionSets
 {
     /// <summary>
     /// The join of what two replicas know: commutative, associative, idempotent. A version survives when both have it, or

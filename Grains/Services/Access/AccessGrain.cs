@@ -6,8 +6,7 @@ using OrleansKv.Time;
 namespace OrleansKv.Access;
 
 /// <summary>Answers questions about access keys, and changes them, on the silo that took the call.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class AccessGrain(IServiceProvider services) : WorkerGrain, IAccessGrain, IKeyLimitsGrain, IOpenToClients
+internal sealed class AccessGrain(IServiceProvider services) : WorkerGrain, IAccessGrain, IKeyLimitsGrain, IOpenToClients
 {
     private readonly AccessLookup _lookup = services.GetRequiredService<AccessLookup>();
     private readonly ClockSync _clocks = services.GetRequiredService<ClockSync>();

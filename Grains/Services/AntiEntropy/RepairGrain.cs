@@ -8,8 +8,7 @@ using OrleansKv.Transfer;
 namespace OrleansKv.AntiEntropy;
 
 /// <summary>Asks the anti-entropy of every node, each for as long as one call may take, all at once.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class RepairGrain(
+internal sealed class RepairGrain(
     CurrentRing ring, ActiveNodes nodes, AntiEntropyOptions options, TimeProvider time, Random random, ILogger<RepairGrain> logger)
     : WorkerGrain, IRepairGrain, IPaceGrain, IOpenToClients
 {

@@ -13,8 +13,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Backup;
 
 /// <summary>Checks what <c>kv restore</c> sends, and has it stored.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class RestoreGrain(IServiceProvider services) : WorkerGrain, IRestoreGrain, IRestoreStepGrain, IOpenToClients
+internal sealed class RestoreGrain(IServiceProvider services) : WorkerGrain, IRestoreGrain, IRestoreStepGrain, IOpenToClients
 {
     /// <summary>As long as replicas may take for a call: nobody waits for an answer here but the restore.</summary>
     internal static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);

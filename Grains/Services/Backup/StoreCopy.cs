@@ -13,8 +13,7 @@ namespace OrleansKv.Backup;
 /// </summary>
 /// <param name="source">The node's directory.</param>
 /// <param name="target">A directory of its own for the copy; it is made, for its owner alone, when it is not there.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class StoreCopy(string source, string target)
+internal sealed class StoreCopy(string source, string target)
 {
     private const int PieceBytes = 1024 * 1024;
     private const int TailBytes = 64;

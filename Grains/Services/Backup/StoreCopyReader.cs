@@ -17,8 +17,7 @@ namespace OrleansKv.Backup;
 /// Reads what a copy of a log store has of keys, and changes nothing. It indexes the copy in temporary files, so its memory
 /// does not grow with the keys. The calls may block.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class StoreCopyReader : IAsyncDisposable
+internal sealed class StoreCopyReader : IAsyncDisposable
 {
     /// <summary>What is handed on at once, unless one record is larger.</summary>
     private const int PieceBytes = 1024 * 1024;
@@ -273,8 +272,7 @@ public sealed class StoreCopyReader : IAsyncDisposable
 }
 
 /// <summary>The parts of a backup, in the order in which they are restored.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public enum BackupPart
+internal enum BackupPart
 {
     /// <summary>The properties of buckets, by which the rest is stored.</summary>
     Buckets,

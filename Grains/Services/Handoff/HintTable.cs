@@ -10,8 +10,7 @@ namespace OrleansKv.Handoff;
 /// Which writes this node keeps for nodes that could not be reached (DeCandia et al., "Dynamo", section 4.6). The writes themselves are
 /// durable in the node's replicas, so that after a restart the table is made again from them. Used by all replicas of the silo.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class HintTable(HandoffOptions options, ILocalSiloDetails silo, TimeProvider time, ILogger<HintTable> logger)
+internal sealed class HintTable(HandoffOptions options, ILocalSiloDetails silo, TimeProvider time, ILogger<HintTable> logger)
     : ICommitObserver
 {
     private readonly ConcurrentDictionary<string, HintQueue> _queues = new(StringComparer.Ordinal);

@@ -8,8 +8,7 @@ namespace OrleansKv.AntiEntropy;
 /// does not matter. Buckets differ in N, so there is a tree for each number of home replicas, over the buckets that have so many or more.
 /// Keys of a bucket whose N is not known yet are in none.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class MerkleTree
+internal sealed class MerkleTree
 {
     /// <summary>The number of leaves.</summary>
     public const int Leaves = 1 << RangeKeys.LeafBits;

@@ -18,8 +18,7 @@ namespace OrleansKv.Listing;
 /// wait. Each page is made at a pace that leaves other clients what they need.
 /// </summary>
 [StatelessWorker(MaxPagesAtOnce), GrainDirectory(PinnedPlacement.Directory), KeepAlive]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGrain, IOpenToClients
+internal sealed class ListingGrain(IServiceProvider services) : Grain, IListingGrain, IOpenToClients
 {
     private const int MaxPagesAtOnce = 4;
 

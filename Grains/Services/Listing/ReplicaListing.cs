@@ -94,8 +94,7 @@ internal static partial class ListLog
 }
 
 /// <summary>Knows the buckets of its node; pinned to it. Reentrant: nothing is kept from one question to the next.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class NodeListGrain(INodeStore store, CurrentRing ring, IServiceProvider services)
+internal sealed class NodeListGrain(INodeStore store, CurrentRing ring, IServiceProvider services)
     : PinnedGrain, INodeListGrain, INodeRangesGrain
 {
     private readonly Peers _peers = services.GetRequiredService<Peers>();

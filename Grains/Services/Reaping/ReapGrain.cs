@@ -13,8 +13,7 @@ namespace OrleansKv.Reaping;
 /// Runs a node's rounds of reaping, which remove deleted and expired keys; pinned to the node. A round covers the ranges of which the node
 /// is the first home replica. The faster keys are written, the sooner it comes.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class ReapGrain(
+internal sealed class ReapGrain(
     ReapingOptions options, CurrentRing ring, INodeStore store, ILogger<ReapGrain> logger, IServiceProvider services)
     : PinnedGrain, IReapGrain, IReapSurveyGrain, IReapHorizonGrain
 {

@@ -278,8 +278,7 @@ internal static class NodeAdmission
 }
 
 /// <summary>What nodes of one cluster must have in common to work together.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class NodeFormat
+internal static class NodeFormat
 {
     /// <summary>
     /// The version of what nodes store and send. It changes when nodes of an earlier release could not read it. What a node says of itself,

@@ -6,8 +6,7 @@ namespace OrleansKv.Storage.Files;
 /// Makes directories and names files so that they survive a loss of power. A name is durable only after a sync of the directory that
 /// has it. The public calls skip a sync that the file system or the directory's permissions do not allow. All calls block.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class DurableFiles
+internal static class DurableFiles
 {
     private const int AccessDenied = 13;
     private const int Invalid = 22;

@@ -6,8 +6,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Storage.Files;
 
 /// <summary>A directory of the operating system, made when it is not there. Only the owner can read what it makes.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class SystemStoreDirectory : IStoreDirectory
+internal sealed class SystemStoreDirectory : IStoreDirectory
 {
     internal const string LockName = "lock";
 

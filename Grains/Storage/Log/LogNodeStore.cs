@@ -13,8 +13,7 @@ namespace OrleansKv.Storage.Log;
 /// A node's store in a directory: an append-only log in segments, one write and one sync for all appends that wait, and an
 /// index that is derived from it. What it promises and how it recovers is in <c>docs/internals/storage.md</c>.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class LogNodeStore : INodeStore, IAsyncDisposable
+internal sealed class LogNodeStore : INodeStore, IAsyncDisposable
 {
     /// <summary>So many rounds of maintenance after the last removal, the store shrinks.</summary>
     internal const int QuietRounds = 30;

@@ -310,7 +310,6 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
 /// <param name="WasClosed">True when the store had been closed in order.</param>
 /// <param name="HasLost">True when something acknowledged was lost, or may have been: unlike the end of a log, which a crash leaves torn as a rule.</param>
 /// <param name="NewEpoch">True when a version may have been forgotten that others know, so that a new epoch begins.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record LogStoreRecovery(
+internal sealed record LogStoreRecovery(
     int Segments, int CoveredSegments, long Records, long Keys, long DamagedKeys, int DamagedExtents, long DamagedBytes,
     long TornBytes, int DamagedHeaders, int MissingSegments, bool IsCutShort, bool WasClosed, bool HasLost, bool NewEpoch);

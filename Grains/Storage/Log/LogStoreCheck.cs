@@ -10,8 +10,7 @@ namespace OrleansKv.Storage.Log;
 /// Verifies every record of a store that no process runs on, and changes nothing. It takes the directory's lock meanwhile. It builds an
 /// index of its own in temporary files, and does not read the node's.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class LogStoreCheck
+internal static class LogStoreCheck
 {
     /// <summary>Checks a store.</summary>
     /// <exception cref="StoreUnusableException">There is no store, a process runs on it, or it is none that this program can read; the message says which.</exception>
@@ -89,8 +88,7 @@ public static class LogStoreCheck
 /// <param name="DeadBytes">Bytes of all other records.</param>
 /// <param name="Damage">Damaged stretches, in the order of the log.</param>
 /// <param name="Snapshots">Empty: the index snapshots of earlier releases are not used.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record LogStoreReport(
+internal sealed record LogStoreReport(
     string Node, ulong Epoch, LogStoreRecovery Recovery, ImmutableSortedDictionary<string, long> Records, long Keys, long States,
     long LiveBytes, long DeadBytes, ImmutableArray<LogStoreDamage> Damage, ImmutableArray<LogStoreSnapshotReport> Snapshots)
 {
@@ -123,12 +121,10 @@ public sealed record LogStoreReport(
 /// <param name="End">The byte behind the last one; equal to <paramref name="Start"/> for a segment that is not there.</param>
 /// <param name="Reason">What is the matter.</param>
 /// <param name="IsKnown">True when the store has counted it at an earlier start or read.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record LogStoreDamage(string Segment, int Start, int End, LogStoreDamageReason Reason, bool IsKnown);
+internal sealed record LogStoreDamage(string Segment, int Start, int End, LogStoreDamageReason Reason, bool IsKnown);
 
 /// <summary>What is the matter with a stretch of a log store.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public enum LogStoreDamageReason
+internal enum LogStoreDamageReason
 {
     /// <summary>The body of a record fails its checksum; its key is known and reads as damaged unless a newer record is whole.</summary>
     DamagedRecord,
@@ -150,5 +146,4 @@ public enum LogStoreDamageReason
 /// <param name="Name">The file's name.</param>
 /// <param name="Bytes">Its length.</param>
 /// <param name="Problem">Why a start would not use it, or what it says otherwise than the segments; null when it is right.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record LogStoreSnapshotReport(string Name, long Bytes, string? Problem);
+internal sealed record LogStoreSnapshotReport(string Name, long Bytes, string? Problem);

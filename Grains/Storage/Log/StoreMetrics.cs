@@ -9,8 +9,7 @@ namespace OrleansKv.Storage.Log;
 /// <param name="WrittenBytes">Bytes of records that were written, by compaction too.</param>
 /// <param name="DamagedRecords">Records that were found damaged since the store was opened.</param>
 /// <param name="CompactionBytes">Bytes of records that compaction has copied.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record LogStoreStatistics(
+internal sealed record LogStoreStatistics(
     int Segments, long DataBytes, long LiveBytes, long WrittenBytes, long DamagedRecords, long CompactionBytes);
 
 /// <summary>The metrics of the log stores of this process, by node.</summary>

@@ -14,8 +14,7 @@ namespace OrleansKv.Storage.Postgres;
 /// promises and how it does it is in <c>docs/internals/storage.md</c>. One session writes, which is made again when it is lost; others
 /// read.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
+internal sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
 {
     private const int MaxNodeBytes = 460;
     private readonly string _node;

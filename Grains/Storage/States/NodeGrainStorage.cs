@@ -4,8 +4,7 @@ using Orleans.Storage;
 namespace OrleansKv.Storage.States;
 
 /// <summary>Keeps the states of grains that are pinned to a node in that node's store, as JSON. No other node sees them.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class NodeGrainStorage : IGrainStorage
+internal sealed class NodeGrainStorage : IGrainStorage
 {
     /// <summary>The first of the store's ranges that hold states.</summary>
     public const int FirstRange = NodeStates.FirstRange;

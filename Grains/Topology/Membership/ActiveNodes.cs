@@ -8,8 +8,7 @@ namespace OrleansKv.Membership;
 /// the table is made once for each membership snapshot. An active silo may have been killed or cut off: the gossip grain notes
 /// here which ones do not answer.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class ActiveNodes(IClusterMembershipService membership)
+internal sealed class ActiveNodes(IClusterMembershipService membership)
 {
     private readonly ConcurrentDictionary<string, (SiloAddress Silo, MemberStatus Belief)> _silent = new(StringComparer.Ordinal);
     private ImmutableHashSet<SiloAddress> _strangers = [];

@@ -1,7 +1,7 @@
 namespace OrleansKv.Membership;
 
 /// <summary>Whom the node suspects, when a suspicion of many becomes a fact, and how the node refutes one of itself.</summary>
-public sealed partial class GossipState
+internal sealed partial class GossipState
 {
     /// <summary>A round that comes so many after the last is late because this node, not the others, stood still.</summary>
     private const int LateRounds = 3;

@@ -6,8 +6,7 @@ namespace OrleansKv.Membership;
 /// What a node knows and believes of all members, and its side of the gossip: digests, then deltas, push and pull. Pure: times are
 /// arguments, by a clock that does not jump; for one thread at a time. This part holds the records; the other the failure detector.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed partial class GossipState
+internal sealed partial class GossipState
 {
     private readonly string _node;
     private readonly GossipOptions _options;

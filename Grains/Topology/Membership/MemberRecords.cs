@@ -5,8 +5,7 @@ namespace OrleansKv.Membership;
 /// higher heartbeat and the later facts stay, each by itself: so the merge is the join of a lattice (commutative, associative,
 /// idempotent), it does not matter in which order and how often records arrive, and nothing goes back.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class MemberRecords
+internal static class MemberRecords
 {
     /// <summary>The record that knows what either knows: the very <paramref name="known"/> when <paramref name="received"/> adds nothing.</summary>
     public static MemberRecord Merge(MemberRecord known, MemberRecord received)

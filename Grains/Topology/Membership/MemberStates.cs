@@ -2,8 +2,7 @@ namespace OrleansKv.Membership;
 
 /// <summary>What this node believes of the others: for whoever runs on the node and has to decide whom to wait for. Reads take no lock.</summary>
 /// <remarks>A belief comes from gossip. Whether a call has an address to go to is <see cref="ActiveNodes"/>' matter.</remarks>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public interface IMemberStates
+internal interface IMemberStates
 {
     /// <summary>All members as of the last gossip round.</summary>
     MemberSnapshot Current { get; }
@@ -20,8 +19,7 @@ public interface IMemberStates
 }
 
 /// <summary>All members as a node sees them at one moment.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class MemberSnapshot
+internal sealed class MemberSnapshot
 {
     private readonly Dictionary<string, MemberState> _byNode;
 
@@ -59,8 +57,7 @@ public sealed class MemberSnapshot
 /// <param name="StatusAge">How long it has had this status.</param>
 /// <param name="HeartbeatAge">How long ago its last heartbeat was heard of; where none was, since the seeing node started.</param>
 /// <param name="SuspectedBy">The live members whose suspicion of this incarnation counts, in the order of their names.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed record MemberState(
+internal sealed record MemberState(
     MemberRecord Record,
     MemberStatus Status,
     double Phi,

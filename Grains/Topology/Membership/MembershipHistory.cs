@@ -29,5 +29,4 @@ internal sealed record MembershipHistory
 /// <param name="Kind">What.</param>
 /// <param name="Node">To which node.</param>
 /// <param name="Incarnation">In which incarnation of it.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public readonly record struct MembershipChange(MembershipEventKind Kind, string Node, long Incarnation);
+internal readonly record struct MembershipChange(MembershipEventKind Kind, string Node, long Incarnation);

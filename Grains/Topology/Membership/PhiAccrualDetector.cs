@@ -9,8 +9,7 @@ namespace OrleansKv.Membership;
 /// Heartbeats come by gossip: an arrival is news of a higher heartbeat, from whomever. The tail of the normal distribution is taken for its
 /// upper bound by Sampford, "Some inequalities on Mill's ratio and related functions" (1953), which has the right logarithm to 1 % from phi 0.5 on.
 /// </remarks>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class PhiAccrualDetector
+internal sealed class PhiAccrualDetector
 {
     /// <summary>A silence of so many gossip rounds or more counts as one of so many: a long outage must not make the detector blind to the next.</summary>
     private const int MaxRounds = 8;

@@ -21,12 +21,10 @@ public abstract class PinnedGrain : Grain;
 
 /// <summary>A reentrant grain that runs on the silo that took the call.</summary>
 [StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public abstract class WorkerGrain : Grain;
+internal abstract class WorkerGrain : Grain;
 
 /// <summary>The placement strategy of <see cref="PinnedAttribute"/>.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class PinnedPlacement : PlacementStrategy
+internal sealed class PinnedPlacement : PlacementStrategy
 {
     /// <summary>The name of the grain directory that pinned grains use: see <see cref="PinnedGrainDirectory"/>.</summary>
     public const string Directory = "pinned";

@@ -1,8 +1,7 @@
 namespace OrleansKv.Ring;
 
 /// <summary>The ring that this node goes by. Reads take no lock.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class CurrentRing(RingSnapshot first)
+internal sealed class CurrentRing(RingSnapshot first)
 {
     private volatile RingSnapshot _snapshot = first;
 

@@ -14,8 +14,7 @@ namespace OrleansKv.Ring;
 /// For every n the first n use as many zones as there are, up to n. For n up to 7 no node holds more home replicas than
 /// <see cref="RingParameters.LoadBoundOf"/> times its <see cref="FairShare"/>, as long as an assignment with these limits is found.
 /// </remarks>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class HashRing
+internal sealed class HashRing
 {
     /// <summary>The largest number of members.</summary>
     public const int MaxMembers = 2_000;
@@ -167,8 +166,7 @@ public sealed class HashRing
 }
 
 /// <summary>A vnode token: a position of a node on the ring.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public readonly record struct VnodeToken(UInt128 Position, string Node)
+internal readonly record struct VnodeToken(UInt128 Position, string Node)
 {
     /// <summary>A node's token with this number, from 0.</summary>
     public static VnodeToken Of(string node, int index)

@@ -7,8 +7,7 @@ namespace OrleansKv.Ring;
 /// <summary>
 /// The ring's key space: the 2^128 values of MD5, cut into equal key ranges. MD5 spreads keys here; nothing about it is relied on for secrecy.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public static class KeySpace
+internal static class KeySpace
 {
     /// <summary>The smallest number of key ranges.</summary>
     public const int MinKeyRanges = 8;

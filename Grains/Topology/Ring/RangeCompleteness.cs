@@ -4,8 +4,7 @@ namespace OrleansKv.AntiEntropy;
 /// Of which key ranges this node holds all that it ever acknowledged. A node that lost its disk, or part of what was on it, lacks that until it has exchanged each range with the other home
 /// replicas: with few of them for buckets of few replicas, with more for others. Read by all replicas of the silo without a lock.
 /// </summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class RangeCompleteness
+internal sealed class RangeCompleteness
 {
     /// <summary>
     /// By range that lacks something, or did when the filling under way began, the N up to which it lacks nothing of what this node was home of by that version of the range; null as long as

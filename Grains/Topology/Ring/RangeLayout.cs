@@ -15,8 +15,7 @@ namespace OrleansKv.Ring;
 /// <param name="phase">How far the move is.</param>
 /// <param name="from">The ring that it comes from; the one that it lies by where it does not move.</param>
 /// <param name="to">The ring that it goes to, or lies by.</param>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class RangeLayout(long version, int range, MovePhase phase, HashRing from, HashRing to)
+internal sealed class RangeLayout(long version, int range, MovePhase phase, HashRing from, HashRing to)
 {
     private readonly ImmutableArray<string>? _from = ReferenceEquals(from, to) ? null : [.. from.HomeReplicas(range, BucketRules.MaxN)];
 

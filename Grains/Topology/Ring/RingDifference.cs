@@ -3,8 +3,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Ring;
 
 /// <summary>What changes between two rings of one cluster for buckets that keep n replicas: which home replicas each node gains and loses.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class RingDifference
+internal sealed class RingDifference
 {
     private readonly ILookup<string, int> _gained;
     private readonly ILookup<string, int> _lost;

@@ -1,8 +1,7 @@
 namespace OrleansKv.Ring;
 
 /// <summary>A ring with its version: what a request is coordinated by, from its first to its last step. Immutable and safe for concurrent use.</summary>
-[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class RingSnapshot
+internal sealed class RingSnapshot
 {
     private readonly (RangePlacement Placement, HashRing From, HashRing To)[] _ranges;
     private readonly RangeLayout?[] _layouts;

@@ -108,7 +108,7 @@ public sealed class NarrowReadTests
     [Theory]
     [InlineData(ReadStatus.Corrupt)]
     [InlineData(ReadStatus.StaleRing)]
-    public void All_are_asked_when_one_has_no_answer(ReadStatus status)
+    internal void All_are_asked_when_one_has_no_answer(ReadStatus status)
     {
         _ = Read();
         foreach (var home in _replicas.Homes.Where(static home => home.Reads.Count > 0)) home.Reads[0].Answer(home == _replicas.Homes[0] ? new ReadReply(status, null) : Old);

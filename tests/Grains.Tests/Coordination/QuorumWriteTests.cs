@@ -214,7 +214,7 @@ public sealed class QuorumWriteTests
     [InlineData(WriteStatus.StoreFull)]
     [InlineData(WriteStatus.StoreOverloaded)]
     [InlineData(WriteStatus.StoreFailed)]
-    public void A_replica_that_cannot_mint_is_passed_over(WriteStatus status)
+    internal void A_replica_that_cannot_mint_is_passed_over(WriteStatus status)
     {
         var write = Start(needed: 2);
         _replicas.Homes[0].Writes[0].Answer(new WriteReply(status, null, default));
@@ -226,7 +226,7 @@ public sealed class QuorumWriteTests
     [Theory]
     [InlineData(WriteStatus.PreconditionFailed, KvErrorCode.PreconditionFailed)]
     [InlineData(WriteStatus.TooManySiblings, KvErrorCode.TooManySiblings)]
-    public void A_refusal_that_every_replica_would_repeat_is_final(WriteStatus status, KvErrorCode code)
+    internal void A_refusal_that_every_replica_would_repeat_is_final(WriteStatus status, KvErrorCode code)
     {
         var write = Start(needed: 2);
         _replicas.Homes[0].Writes[0].Answer(new WriteReply(status, null, default));

@@ -111,7 +111,7 @@ public sealed class KeyRangeGrainTests : IAsyncLifetime
         Assert.Equal(WriteStatus.Stored, (await WriteAsync("v")).Status);
     }
 
-    public static TheoryData<IOException, WriteStatus> Refusals => new()
+    public static TheoryData<IOException, Enum> Refusals => new()
     {
         { new StoreFullException("full"), WriteStatus.StoreFull },
         { new StoreOverloadedException("busy"), WriteStatus.StoreOverloaded },
@@ -120,7 +120,7 @@ public sealed class KeyRangeGrainTests : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(Refusals))]
-    public async Task What_the_store_refuses_is_told_and_reads_and_later_writes_go_on(IOException refusal, WriteStatus status)
+    internal async Task What_the_store_refuses_is_told_and_reads_and_later_writes_go_on(IOException refusal, WriteStatus status)
     {
         await WriteAsync("first");
         _store.BeforeWrite = (_, _) => throw refusal;

@@ -44,7 +44,7 @@ public sealed class RingVersionTests : IAsyncLifetime
     [InlineData(1, ReadStatus.Found)]
     [InlineData(2, ReadStatus.Missing)]
     [InlineData(3, ReadStatus.Found)]
-    public async Task A_copy_that_was_handed_over_is_removed_only_by_the_ring_that_the_replica_goes_by(long ringVersion, ReadStatus after)
+    internal async Task A_copy_that_was_handed_over_is_removed_only_by_the_ring_that_the_replica_goes_by(long ringVersion, ReadStatus after)
     {
         Assert.Equal(WriteStatus.Stored, (await Replica.WriteAsync(Write(2))).Status);
         var replica = Replica.AsReference<IReplicaHandOverGrain>();

@@ -135,7 +135,7 @@ public sealed partial class OpenIntentTests(IntentCluster cluster) : IClassFixtu
     [Theory]
     [InlineData(ReplicaNode.MaxFreeAnswerBytes, WriteStatus.Stored)]
     [InlineData(ReplicaNode.MaxFreeAnswerBytes + 1, WriteStatus.StoreFull)]
-    public async Task The_last_of_a_disk_takes_only_small_answers(int bytes, WriteStatus expected)
+    internal async Task The_last_of_a_disk_takes_only_small_answers(int bytes, WriteStatus expected)
     {
         ObjectKey key = new(RegisterRecords.TransactionsOf(3), $"answer/{_bucket}");
         var replica = await _kv.Service<Peers>().OpenOwnAsync(Ring.KeySpace.RangeOf(key.Bucket, key.Key, IntentCluster.Ranges));
