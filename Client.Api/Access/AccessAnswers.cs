@@ -11,8 +11,7 @@ namespace OrleansKv.Client.Api.Access;
 /// What the cluster says of access keys. With a key a request costs a hash and a look here. The last answer stands until there is a newer
 /// one, which is asked for while requests go on: the nodes check each call themselves.
 /// </summary>
-internal sealed class AccessAnswers(ICoordinators coordinators, ClusterGrains grains, TimeProvider time, DoorAccessSettings? own = null)
-    : IAccessAnswers
+internal sealed class AccessAnswers(ICoordinators coordinators, TimeProvider time, DoorAccessSettings? own = null) : IAccessAnswers
 {
     /// <summary>How old an answer grows before a newer one is asked for: so soon a withdrawn key is noticed.</summary>
     private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(1);
@@ -89,9 +88,8 @@ internal sealed class AccessAnswers(ICoordinators coordinators, ClusterGrains gr
     {
         var at = time.GetTimestamp();
         var presented = text is null ? null : new PresentedKey(text);
-        var answer = IsOfEarlierRelease()
-            ? new AccessAnswer(AccessState.Off, null)
-            : await coordinators.AskAsync((IAccessGrain access, CancellationToken _) => access.CheckAsync(presented), cancellationToken);
+        var answer = await coordinators.AskAsync(
+            (IAccessGrain access, CancellationToken _) => access.CheckAsync(presented), cancellationToken);
         if (coordinators is GatewayCoordinators && time is ClusterClock clock)
             clock.Follow(answer.Clock, at);
         if (answer.State == AccessState.Unknown)
@@ -113,22 +111,6 @@ internal sealed class AccessAnswers(ICoordinators coordinators, ClusterGrains gr
             _keys[hash] = new Known(answer, at);
         }
         return answer;
-    }
-
-    /// <summary>True when the nodes are there, and none of them knows of keys.</summary>
-    private bool IsOfEarlierRelease() => !IsHosted<IAccessGrain>() && IsHosted<ICoordinatorGrain>();
-
-    private bool IsHosted<TGrain>() where TGrain : IGrainWithIntegerKey
-    {
-        try
-        {
-            grains.At<TGrain>(0);
-            return true;
-        }
-        catch (ClusterUnavailableException)
-        {
-            return false;
-        }
     }
 
     private sealed class Known(AccessAnswer answer, long at)

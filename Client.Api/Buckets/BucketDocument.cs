@@ -10,8 +10,7 @@ namespace OrleansKv.Client.Api.Buckets;
 /// <param name="R">Replicas that a read waits for.</param>
 /// <param name="W">Replicas that a write waits for.</param>
 /// <param name="Conflict">What becomes of concurrent versions.</param>
-/// <param name="Type">What the values are, where they merge by themselves; left out elsewhere, so that a node of an earlier release takes
-/// the document back.</param>
+/// <param name="Type">What the values are, where they merge by themselves; left out elsewhere.</param>
 /// <param name="Consistency">What readers are promised.</param>
 /// <param name="Ttl">How long a value lives whose put does not say; null: for ever.</param>
 internal sealed record BucketDocument(

@@ -11,8 +11,6 @@ namespace OrleansKv.Client.Api.Buckets;
 /// <summary>Reads and changes a bucket's properties.</summary>
 internal sealed class BucketEndpoints(ICoordinators coordinators, JsonBody json, ProblemWriter problems)
 {
-    private const string NeedsUpgrade = "needs this release on all nodes. Finish the upgrade first.";
-
     private static readonly string[] PutParameters = ["dead", "discard"];
 
     /// <summary>GET.</summary>
@@ -41,16 +39,7 @@ internal sealed class BucketEndpoints(ICoordinators coordinators, JsonBody json,
             // Every bucket has properties, so a star always matches.
             IfMatch = EntityTags.ReadCondition(headers, isDelete: false) is { ETags: not ["*"] and var tags } ? [.. tags] : null,
         };
-        var changed = await coordinators.ChangeBucketAsync(bucket, change, context.RequestAborted);
-        if (changed is null && !change.Replaces)
-        {
-            // An earlier front door has the same status, so clients need only one fallback.
-            context.Response.Headers.Allow = "GET, HEAD, PUT";
-            await problems.WriteAsync(context, ProblemKind.MethodNotAllowed, $"PATCH {NeedsUpgrade}");
-            return;
-        }
-
-        var (result, former) = changed ?? await PutAtEarlierReleaseAsync(bucket, change, context.RequestAborted);
+        var (result, former) = await coordinators.ChangeBucketAsync(bucket, change, context.RequestAborted);
         await AnswerAsync(context, result, result.Properties is { } inForce ? change.ResetBetween(former!, inForce) : BucketFields.None);
     }
 
@@ -62,16 +51,6 @@ internal sealed class BucketEndpoints(ICoordinators coordinators, JsonBody json,
             (IClusterGrain cluster, CancellationToken _) => cluster.GetUsageAsync(bucket), context.RequestAborted);
         if (error is not null) await problems.WriteAsync(context, error);
         else await JsonText.WriteAsync(context, usage[0], ApiJson.Default.BucketUsage);
-    }
-
-    private async Task<ChangedBucket> PutAtEarlierReleaseAsync(string bucket, BucketChange change, CancellationToken token)
-    {
-        if (change.IfMatch is not null) throw new BadInputException($"If-Match for a bucket {NeedsUpgrade}");
-        var read = await coordinators.GetBucketAsync(bucket, token);
-        if (read.Properties is not { } former) return new(read);
-        var cluster = await coordinators.AskAsync((IClusterGrain cluster, CancellationToken _) => cluster.GetClusterAsync(), token);
-        var wanted = change.ApplyTo(former, cluster.Defaults);
-        return new(await coordinators.PutBucketAsync(bucket, wanted, token), former);
     }
 
     private Task AnswerAsync(HttpContext context, BucketResult result, BucketFields reset = BucketFields.None)

@@ -25,7 +25,7 @@ internal sealed record CatalogDocument(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<ConfiguredKeyView>? ConfiguredKeys { get; init; }
 
-    /// <summary>Null if the answering node runs a release without the catalog.</summary>
+    /// <summary>Null if the answering node runs a release before 0.3.0 that has no catalog.</summary>
     public static CatalogDocument? Of(ClusterView view)
     {
         return view.ReleaseLevel == 0 ? null : new CatalogDocument(

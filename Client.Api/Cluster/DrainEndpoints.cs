@@ -13,22 +13,12 @@ internal sealed class DrainEndpoints(ClusterGrains grains, ProblemWriter problem
 
     public Task UndoAsync(HttpContext context) => SetAsync(context, isDrained: false);
 
-    private static async Task<DrainReply> CallAsync(IClusterGrain cluster, string node, bool isDrained)
-    {
-        try
-        {
-            return await (cluster as IDrainGrain ?? cluster.AsReference<IDrainGrain>()).SetDrainedAsync(node, isDrained);
-        }
-        catch (TypeLoadException exception) when (exception.Message.Contains(nameof(IDrainGrain), StringComparison.Ordinal))
-        {
-            return new(DrainStatus.Refused, "Nothing was changed: a node runs a release without drains. Upgrade all nodes first.");
-        }
-    }
-
     private async Task SetAsync(HttpContext context, bool isDrained)
     {
         var node = (string)context.Request.RouteValues["name"]!;
-        var (status, detail) = await CallAsync(grains.Cluster, node, isDrained).WaitAsync(context.RequestAborted);
+        var cluster = grains.Cluster;
+        var drains = cluster as IDrainGrain ?? cluster.AsReference<IDrainGrain>();
+        var (status, detail) = await drains.SetDrainedAsync(node, isDrained).AsTask().WaitAsync(context.RequestAborted);
         await (status switch
         {
             DrainStatus.Done => JsonText.WriteAsync(

@@ -79,15 +79,10 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
         static result => result.Error, cancellationToken);
 
     /// <summary>One coordinator is asked: properties that the first of two wrote late would replace newer ones.</summary>
-    public ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken) => RunAsync(
-        (bucket, properties), null, isWrite: true, mayRepeat: false,
-        static (grains, lane, request, _, cancellation) => grains.Coordinator(lane).PutBucketAsync(request.bucket, request.properties, cancellation),
-        static result => result.Error, cancellationToken);
-
-    public ValueTask<ChangedBucket?> ChangeBucketAsync(string bucket, BucketChange change, CancellationToken cancellationToken) => RunAsync(
+    public ValueTask<ChangedBucket> ChangeBucketAsync(string bucket, BucketChange change, CancellationToken cancellationToken) => RunAsync(
         change, null, isWrite: true, mayRepeat: false,
         (grains, lane, request, _, cancellation) => grains.Coordinator(lane).ChangeBucketAsync(bucket, request, cancellation),
-        static changed => changed?.Result.Error, cancellationToken);
+        static changed => changed.Result.Error, cancellationToken);
 
     /// <summary>A dead gateway looks like a quiet bucket. So the wait is short, and a second coordinator does not wait at all.</summary>
     public ValueTask<ChangePage> ReadChangesAsync(string bucket, ChangesRequest request, CancellationToken cancellationToken)

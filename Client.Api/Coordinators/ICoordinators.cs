@@ -27,10 +27,7 @@ internal interface ICoordinators
 
     ValueTask<BucketResult> GetBucketAsync(string bucket, CancellationToken cancellationToken);
 
-    ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken);
-
-    /// <inheritdoc cref="BucketCalls.ChangeBucketAsync"/>
-    ValueTask<ChangedBucket?> ChangeBucketAsync(string bucket, BucketChange change, CancellationToken cancellationToken);
+    ValueTask<ChangedBucket> ChangeBucketAsync(string bucket, BucketChange change, CancellationToken cancellationToken);
 
     /// <summary>Reads a page of the change feed. It may wait for less time than the request allows.</summary>
     ValueTask<ChangePage> ReadChangesAsync(string bucket, ChangesRequest request, CancellationToken cancellationToken);

@@ -32,11 +32,8 @@ internal sealed class OwnCoordinator(ClusterGrains grains, ICoordinatorGrain? ow
 
     public ValueTask<BucketResult> GetBucketAsync(string bucket, CancellationToken cancellationToken) => Coordinator.GetBucketAsync(bucket, cancellationToken);
 
-    public ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken) =>
-        Coordinator.PutBucketAsync(bucket, properties, cancellationToken);
-
-    public async ValueTask<ChangedBucket?> ChangeBucketAsync(string bucket, BucketChange change, CancellationToken cancellationToken) =>
-        await grains.At<IBucketGrain>(0).ChangeAsync(bucket, BucketChangeRequest.Of(change), cancellationToken);
+    public ValueTask<ChangedBucket> ChangeBucketAsync(string bucket, BucketChange change, CancellationToken cancellationToken) =>
+        grains.At<IBucketGrain>(0).ChangeAsync(bucket, BucketChangeRequest.Of(change), cancellationToken);
 
     public ValueTask<ChangePage> ReadChangesAsync(string bucket, ChangesRequest request, CancellationToken cancellationToken) =>
         grains.At<IChangesGrain>(0).ReadAsync(bucket, request, cancellationToken);

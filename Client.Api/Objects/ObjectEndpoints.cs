@@ -269,7 +269,7 @@ internal sealed class ObjectEndpoints(
         return Task.CompletedTask;
     }
 
-    /// <summary>Says the key's revision, and which ring the coordinator goes by; a node of an earlier release does not tell.</summary>
+    /// <summary>Says the key's revision, and which ring the coordinator goes by.</summary>
     private static void NoteVersions(HttpContext context, long version, long? revision)
     {
         if (revision is { } number)

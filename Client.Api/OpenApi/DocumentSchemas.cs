@@ -135,7 +135,7 @@ internal static class DocumentSchemas
                     ("nodes", Array(Text("A member that has it in its settings.")))))),
                 ("heldBackBy", Array(Text("A node whose settings forbid a higher level."))),
                 ("notUpgraded", Array(Text("A node whose release lacks the latest level."))))));
-        // A node of an earlier release has none.
+        // A node of a release before 0.3.0 may have none.
         schema.Required!.Remove("catalog");
         schema.Properties!["catalog"].Required!.ExceptWith(["doubt", "peerProof", "configuredKeys"]);
         // Only from a front door outside a node, if it was overloaded lately.

@@ -30,21 +30,9 @@ internal sealed class RecoveryEndpoints(ClusterGrains grains, ProblemWriter prob
 
     private async Task AskAsync(HttpContext context, ImmutableArray<string> dead, int status)
     {
-        var (refusal, view) = await CallAsync(grains.Plans, dead).WaitAsync(context.RequestAborted);
+        var (refusal, view) = await RecoveryOf(grains.Plans).RecoverAsync(dead).AsTask().WaitAsync(context.RequestAborted);
         context.Response.StatusCode = status;
         if (view is null) await problems.WriteAsync(context, ProblemKind.PlanRefused, refusal!);
         else await JsonText.WriteAsync(context, view, ApiJson.Default.RecoveryView);
-    }
-
-    private static async Task<RecoveryReply> CallAsync(IPlanGrain plans, ImmutableArray<string> dead)
-    {
-        try
-        {
-            return await RecoveryOf(plans).RecoverAsync(dead);
-        }
-        catch (TypeLoadException exception) when (exception.Message.Contains(nameof(IRecoveryGrain), StringComparison.Ordinal))
-        {
-            return new("A surviving node runs a release without recovery. Upgrade it first.");
-        }
     }
 }

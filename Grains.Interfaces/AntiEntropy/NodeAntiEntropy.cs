@@ -125,7 +125,6 @@ public sealed record AntiEntropySummary(
     [property: Id(7)] long Failures,
     [property: Id(8)] RepairRoundStatus? Round)
 {
-    /// <summary>Null from an earlier release.</summary>
     [Id(9)]
     internal TransferStatus? Transfer { get; init; }
 }

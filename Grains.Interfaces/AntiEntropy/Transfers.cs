@@ -5,9 +5,7 @@ using OrleansKv.Replicas;
 
 namespace OrleansKv.Transfer;
 
-/// <summary>
-/// A vnode's calls for bulk transfers. Key: <c>range@node</c>. Only nodes whose answers have a <see cref="SliceCost"/> know them.
-/// </summary>
+/// <summary>A vnode's calls for bulk transfers. Key: <c>range@node</c>.</summary>
 [Alias("kv.IReplicaTransferGrain")]
 internal interface IReplicaTransferGrain : IGrainWithStringKey
 {
@@ -23,7 +21,10 @@ internal interface IReplicaTransferGrain : IGrainWithStringKey
     [Alias("CountKeys"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
     ValueTask<int> CountKeysAsync();
 
-    /// <summary>One page of <see cref="IReplicaHandOverGrain.ListForeignAsync"/>, from a leaf of the Merkle tree on.</summary>
+    /// <summary>
+    /// Lists the keys of buckets of so many home replicas at most: one page, from a leaf of the Merkle tree on. If wanted, nodes that are
+    /// away get hints for theirs.
+    /// </summary>
     [Alias("ListForeignPage"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
     ValueTask<ForeignKeysReply> ListForeignPageAsync(
         long ringVersion, int replicas, ImmutableArray<string> away, bool getHints, int firstLeaf, int maxKeys);

@@ -63,7 +63,7 @@ internal sealed record BackupCursor(
     [property: Id(0)] string Cluster, [property: Id(1)] long Catalog, [property: Id(2)] int Range, [property: Id(3)] ulong From = 0,
     [property: Id(4)] string? Bucket = null)
 {
-    /// <summary>The HTTP header for <see cref="Pass"/>. An earlier release ignores it, but would refuse a query parameter.</summary>
+    /// <summary>The HTTP header for <see cref="Pass"/>.</summary>
     public const string PassHeader = "X-Kv-Backup-Pass";
 
     public const int MostKeys = 2_048;

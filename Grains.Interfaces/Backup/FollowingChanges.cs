@@ -108,7 +108,7 @@ internal enum HistoryStatus
     /// <summary>No node may have the history of some changes.</summary>
     Lost,
 
-    /// <summary>A node runs an earlier release.</summary>
+    /// <summary>Only release 0.3.0 answers so, while it sees a node of an older one.</summary>
     Unsupported,
 }
 

@@ -117,7 +117,7 @@ internal sealed record ConsensusReply([property: Id(0)] ConsensusStatus Status, 
 
     public static ConsensusReply Ok { get; } = new(ConsensusStatus.Ok);
 
-    /// <summary>The reply to a query for a damaged record. To an earlier release it is a refusal like any other.</summary>
+    /// <summary>The reply to a query for a damaged record.</summary>
     public static ConsensusReply Damaged { get; } = new(ConsensusStatus.NoVote, DamagedBallot);
 
     [Id(2)]

@@ -2,10 +2,7 @@ using OrleansKv.Access;
 
 namespace OrleansKv.Coordination;
 
-/// <summary>
-/// Changes a bucket's properties atomically. The same grain as <see cref="ICoordinatorGrain"/>. An earlier release lacks this interface,
-/// so it cannot ignore a condition.
-/// </summary>
+/// <summary>Changes a bucket's properties atomically. The same grain as <see cref="ICoordinatorGrain"/>.</summary>
 [Alias("kv.IBucketGrain")]
 internal interface IBucketGrain : IGrainWithIntegerKey
 {
@@ -40,26 +37,11 @@ internal sealed record ChangedBucket([property: Id(0)] BucketResult Result, [pro
 [GenerateSerializer, Immutable, Alias("kv.BucketCopies")]
 internal sealed record BucketCopies([property: Id(0)] string Bucket, [property: Id(1)] int N);
 
-/// <summary>Calls start from <see cref="ICoordinatorGrain"/>, which an Orleans client also knows from before an upgrade.</summary>
+/// <summary>Reaches <see cref="IBucketGrain"/> through a coordinator.</summary>
 internal static class BucketCalls
 {
-    /// <summary>Null if the coordinator cannot make the change before the upgrade has ended. Nothing is changed then.</summary>
-    public static async ValueTask<ChangedBucket?> ChangeBucketAsync(
-        this ICoordinatorGrain coordinator, string bucket, BucketChange change, CancellationToken cancellationToken)
-    {
-        // An earlier release logs an error for a call that it does not know.
-        var read = await coordinator.GetBucketAsync(bucket, cancellationToken);
-        if (read.Error is not null) return new(read);
-        if (!read.HasBucketGrain) return null;
-        try
-        {
-            var grain = coordinator as IBucketGrain ?? coordinator.AsReference<IBucketGrain>();
-            return await grain.ChangeAsync(bucket, BucketChangeRequest.Of(change), cancellationToken);
-        }
-        catch (TypeLoadException exception) when (exception.Message.Contains(nameof(IBucketGrain), StringComparison.Ordinal))
-        {
-            // The two calls went through different gateways.
-            return null;
-        }
-    }
+    public static ValueTask<ChangedBucket> ChangeBucketAsync(
+        this ICoordinatorGrain coordinator, string bucket, BucketChange change, CancellationToken cancellationToken) =>
+        (coordinator as IBucketGrain ?? coordinator.AsReference<IBucketGrain>())
+            .ChangeAsync(bucket, BucketChangeRequest.Of(change), cancellationToken);
 }

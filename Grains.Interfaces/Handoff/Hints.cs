@@ -3,18 +3,6 @@ using OrleansKv.Replicas;
 
 namespace OrleansKv.Handoff;
 
-/// <summary>
-/// How nodes of release de0957a have themselves hand over what they keep for one other node. They call no other node's, so that none of
-/// this release needs to be there: it is here for the contracts between releases alone.
-/// </summary>
-[Alias("kv.IHintGrain")]
-internal interface IHintGrain : IGrainWithStringKey
-{
-    /// <summary>Makes the grain look after the hints for its target.</summary>
-    [Alias("Wake"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
-    ValueTask WakeAsync();
-}
-
 /// <summary>What a node keeps for another one.</summary>
 /// <param name="Target">The node that is to have it.</param>
 /// <param name="Count">Keys with a hint.</param>
@@ -35,10 +23,6 @@ public sealed record HintsView(
 [Alias("kv.IReplicaHandOverGrain")]
 internal interface IReplicaHandOverGrain : IGrainWithStringKey
 {
-    /// <summary>Lists the keys of buckets of so many home replicas at most. If wanted, nodes that are away get hints for theirs.</summary>
-    [Alias("ListForeign"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
-    ValueTask<ForeignKeysReply> ListForeignAsync(long ringVersion, int replicas, ImmutableArray<string> away, bool getHints);
-
     /// <summary>Removes keys that all their home replicas have, unless they were written since, or have a hint; returns how many.</summary>
     [Alias("Drop"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
     ValueTask<int> DropAsync(long ringVersion, ImmutableArray<KeyDigest> keys);

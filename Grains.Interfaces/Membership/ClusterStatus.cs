@@ -183,7 +183,7 @@ public sealed record NodeReport(
     /// <summary>A report has no more opinions: together, nodes say about members what grows with their number, not with its square.</summary>
     public const int MaxOpinions = 32;
 
-    /// <summary>What it has to do, and what it holds; null of a node of an earlier release.</summary>
+    /// <summary>What it has to do, and what it holds.</summary>
     [Id(5)]
     public NodeLoad? Load { get; init; }
 
@@ -199,7 +199,7 @@ public sealed record NodeReport(
     [Id(8)]
     internal int AllowedLevel { get; init; }
 
-    /// <summary>How its scrubs stand; null of a node of an earlier release.</summary>
+    /// <summary>How its scrubs stand.</summary>
     [Id(12)]
     internal Scrub.ScrubStatus? Scrub { get; init; }
 

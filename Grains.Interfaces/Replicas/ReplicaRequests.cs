@@ -15,17 +15,11 @@ internal interface IKeyRangeGrain : IGrainWithStringKey
     /// <summary>The longest that a caller waits for an answer, as a time span in words.</summary>
     const string LongestCall = "00:00:10";
 
-    /// <summary>In the answer to a batch: the call is slow, has failed, or has more to say than a status. Make it again alone.</summary>
-    const byte SendAlone = byte.MaxValue;
-
     /// <summary>Mints a dot for a client write, stores the resulting version set and returns it.</summary>
     [Alias("Write"), ResponseTimeout(LongestCall)]
     ValueTask<WriteReply> WriteAsync(WriteCommand command);
 
-    /// <summary>
-    /// Carries out an operation on a cell of a value of a data type, as <see cref="WriteAsync"/> does a write. It is a call of its own so
-    /// that nodes of earlier releases fail it: they would store the operation in the place of the value.
-    /// </summary>
+    /// <summary>Carries out an operation on a cell of a data type's value, as <see cref="WriteAsync"/> does a write.</summary>
     [Alias("Apply"), ResponseTimeout(LongestCall)]
     ValueTask<WriteReply> ApplyAsync(WriteCommand command);
 
@@ -50,21 +44,9 @@ internal interface IKeyRangeGrain : IGrainWithStringKey
     /// </summary>
     [Alias("ReadUnless"), ResponseTimeout(LongestCall)]
     ValueTask<ReadReply> ReadUnlessAsync(ObjectKey key, long ringVersion, uint digest);
-
-    /// <summary>Makes many calls of <see cref="MergeAsync"/> on replicas of this node. Returns the status of each.</summary>
-    [Alias("MergeBatch"), ResponseTimeout(LongestCall)]
-    ValueTask<CallBatch> MergeBatchAsync(CallBatch batch);
-
-    /// <summary>
-    /// Compares many digests with what replicas of this node hold. Returns <see cref="ReadStatus.Same"/> where
-    /// <see cref="ReadUnlessAsync"/> would, else <see cref="SendAlone"/>. It reads no value, so that no key holds up the others.
-    /// </summary>
-    [Alias("CompareBatch"), ResponseTimeout(LongestCall)]
-    ValueTask<CallBatch> CompareBatchAsync(CallBatch batch);
 }
 
-/// <summary>Calls that share a message, or the answers to them.</summary>
-/// <param name="Value">The bytes of the calls, one after the other; in an answer, one byte for each call.</param>
+/// <summary>Encoded records or version sets, sent as one block of bytes.</summary>
 [GenerateSerializer(IncludePrimaryConstructorParameters = false), Immutable, Alias("kv.CallBatch")]
 internal sealed record CallBatch(ImmutableArray<byte> Value)
 {

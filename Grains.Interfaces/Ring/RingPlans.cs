@@ -234,7 +234,7 @@ internal sealed record MoveReport(
     [property: Id(2)] string? Identity,
     [property: Id(3)] ImmutableArray<RangeMoveReport> Ranges)
 {
-    /// <summary>The version of the catalog that it goes by, durably; 0 from an earlier release.</summary>
+    /// <summary>The version of the catalog that it goes by, durably.</summary>
     [Id(4)]
     internal long CatalogVersion { get; init; }
 }

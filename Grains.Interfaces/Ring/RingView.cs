@@ -40,39 +40,6 @@ internal interface IRingGrain : IGrainWithStringKey
     /// <summary>What the node says of itself and of the others.</summary>
     [Alias("GetReport")]
     ValueTask<NodeReport> GetReportAsync();
-
-    /// <summary>The properties that somebody has given a bucket, as far as this node knows.</summary>
-    [Alias("FindBucket")]
-    ValueTask<KnownBuckets> FindBucketAsync(string bucket);
-
-    /// <summary>The properties that buckets have been given, as far as this node knows.</summary>
-    [Alias("ListBuckets")]
-    ValueTask<KnownBuckets> ListBucketsAsync();
-
-    /// <summary>Whether the node holds keys of a bucket, deleted ones that are not forgotten yet included.</summary>
-    /// <exception cref="IOException">The node's store cannot be read.</exception>
-    [Alias("HasKeys"), ResponseTimeout("00:01:00")]
-    ValueTask<bool> HasKeysAsync(string bucket);
-
-    /// <summary>Whether the node can serve a bucket with such properties.</summary>
-    [Alias("Knows")]
-    ValueTask<bool> KnowsAsync(BucketProperties properties);
-
-    /// <summary>Always fails: buckets and access keys change in the catalog.</summary>
-    [Alias("ReserveBucket")]
-    ValueTask<bool> ReserveBucketAsync(BucketReservation reservation);
-
-    /// <summary>Always fails: buckets and access keys change in the catalog.</summary>
-    [Alias("ReleaseBucket")]
-    ValueTask ReleaseBucketAsync(BucketReservation reservation);
-
-    /// <summary>Always fails: buckets and access keys change in the catalog.</summary>
-    [Alias("BucketChanged")]
-    ValueTask BucketChangedAsync(string bucket, BucketProperties properties, HybridTimestamp written);
-
-    /// <summary>Always fails: buckets and access keys change in the catalog.</summary>
-    [Alias("AccessChanged")]
-    ValueTask AccessChangedAsync(ImmutableArray<AccessKey> keys);
 }
 
 /// <summary>A ring, for people and programs outside.</summary>

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Access.Clients;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
@@ -10,19 +9,14 @@ using OrleansKv.Usage;
 namespace OrleansKv.DataTypes;
 
 /// <summary>Runs requests for values that merge by themselves, as <see cref="CoordinatorGrain"/> does all others.</summary>
-internal sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGrain, IExtendedDataGrain, IOpenToClients
+internal sealed class DataGrain(Peers peers, RequestRunner runner, LinearizableRequests linearizable, DataValues values, PartReads parts)
+    : WorkerGrain, IDataGrain, IExtendedDataGrain, IOpenToClients
 {
     private const string NoType =
         "The bucket has no type: its values are bytes. One with 'conflict' \"merge\" and a 'type' has counters, registers, sets or maps.";
 
     private static readonly KindCheck HasType =
         static (_, bucket) => bucket is { Type: null, Consistency: not Consistency.Linearizable } ? NoType : null;
-
-    private readonly Peers _peers = services.GetRequiredService<Peers>();
-    private readonly RequestRunner _runner = services.GetRequiredService<RequestRunner>();
-    private readonly LinearizableRequests _linearizable = services.GetRequiredService<LinearizableRequests>();
-    private readonly DataValues _values = services.GetRequiredService<DataValues>();
-    private readonly PartReads _parts = services.GetRequiredService<PartReads>();
 
     /// <inheritdoc/>
     public ValueTask<DataResult> UpdateAsync(DataUpdate request, CancellationToken cancellationToken) =>
@@ -42,9 +36,9 @@ internal sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataG
         UpdateAsync(request, cancellationToken);
 
     ValueTask<GetResult> IExtendedDataGrain.GetPartAsync(GetRequest request, DataPart part, CancellationToken cancellationToken) =>
-        _runner.MeasureAsync(
+        runner.MeasureAsync(
             KvOperation.Get, this, (request, part), 0, static (self, read) => self.GetPartCoreAsync(read.request, read.part),
-            static (self, error) => self._values.ResultOf((error, null)), static result => result.Error, cancellationToken);
+            static (self, error) => self.RefusalOf(error), static result => result.Error, cancellationToken);
 
     /// <summary>A key of a value that has cells stands before a NUL in their names.</summary>
     internal static RequestError? CheckKey(ObjectKey key) => RequestRules.Check(key)
@@ -54,20 +48,20 @@ internal sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataG
     private ValueTask<DataResult> RunAsync<TRequest>(
         KvOperation operation, TRequest request, long bytes, Func<DataGrain, TRequest, Task<DataResult>> run,
         CancellationToken cancellationToken) =>
-        _runner.MeasureAsync(
+        runner.MeasureAsync(
             operation, this, request, bytes, run, static (self, error) => self.Answer(error), static result => result.Error,
             cancellationToken);
 
     private async Task<DataResult> UpdateCoreAsync(DataUpdate request)
     {
         if (request.Operation is not { } operation) return Answer(RequestRules.Invalid("There is no operation."));
-        if (request.Ttl is { } life && RequestRules.CheckTtl(life, _peers.Options) is { } badTtl) return Answer(badTtl.NotDone());
+        if (request.Ttl is { } life && RequestRules.CheckTtl(life, peers.Options) is { } badTtl) return Answer(badTtl.NotDone());
         if (RequestRules.CheckId(request.Id) is { } badId) return Answer(badId.NotDone());
-        var plan = _values.PlanOf(operation, request.Id, request.MayBeRetry);
+        var plan = values.PlanOf(operation, request.Id, request.MayBeRetry);
         long? adds = plan.Adds ? OperationPlan.BytesOf(operation) + (plan.Writes.Count * Quotas.RecordBytes) : null;
         var (refusal, target) = await PrepareAsync(request.Key, null, request.W, request.Timeout, request.Sloppy, adds);
         if (refusal is not null) return Answer(refusal);
-        if (target!.IsLinearizable) return await _linearizable.IncrementAsync(target, request);
+        if (target!.IsLinearizable) return await linearizable.IncrementAsync(target, request);
         if (target.Bucket.Type != operation.Type)
         {
             var type = EnumText.Of(target.Bucket.Type!.Value);
@@ -78,7 +72,7 @@ internal sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataG
         var ttl = request.Ttl ?? target.Bucket.Ttl;
         // An operation merges with whatever its reads have missed.
         target = target with { NeedsWitnesses = false };
-        var (error, value) = await _values.UpdateAsync(target, operation, plan, request.WithValue, ttl);
+        var (error, value) = await values.UpdateAsync(target, operation, plan, request.WithValue, ttl);
         return Answer(error, value);
     }
 
@@ -86,16 +80,16 @@ internal sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataG
     {
         if (RequestRules.CheckId(request.Id) is { } badId) return Answer(badId.NotDone());
         var (refusal, target) = await PrepareAsync(request.Key, null, request.W, request.Timeout, request.Sloppy);
-        if (target is { IsLinearizable: true }) return await _linearizable.DeleteCounterAsync(target, request.Id);
-        return Answer(refusal ?? await _values.DeleteAsync(target!, request.Id, mayBeRetry: true));
+        if (target is { IsLinearizable: true }) return await linearizable.DeleteCounterAsync(target, request.Id);
+        return Answer(refusal ?? await values.DeleteAsync(target!, request.Id, mayBeRetry: true));
     }
 
     private async Task<DataResult> ReadCoreAsync(DataRead request)
     {
         var (refusal, target) = await PrepareAsync(request.Key, request.R, null, request.Timeout, request.Sloppy);
         if (refusal is not null) return Answer(refusal);
-        if (target!.IsLinearizable) return await _linearizable.ReadCounterAsync(target);
-        var (error, value) = await _values.ReadAsync(target);
+        if (target!.IsLinearizable) return await linearizable.ReadCounterAsync(target);
+        var (error, value) = await values.ReadAsync(target);
         return Answer(error, value);
     }
 
@@ -103,13 +97,15 @@ internal sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataG
     {
         var (refusal, target) = await PrepareAsync(request.Key, request.R, null, request.Timeout, request.Sloppy);
         refusal ??= PartReads.Check(target!.Bucket.Type, part);
-        return _values.ResultOf(refusal is null ? await _parts.ReadAsync(target!, part) : (refusal, null));
+        return values.ResultOf(refusal is null ? await parts.ReadAsync(target!, part) : (refusal, null));
     }
 
     private ValueTask<(RequestError? Refusal, DataTarget? Target)> PrepareAsync(
         ObjectKey key, QuorumSize? r, QuorumSize? w, TimeSpan? timeout, bool? sloppy, long? adds = null) =>
-        CheckKey(key) is { } badKey ? new((badKey, null)) : _runner.PrepareAsync(key, r, w, timeout, sloppy, adds: adds, kind: HasType);
+        CheckKey(key) is { } badKey ? new((badKey, null)) : runner.PrepareAsync(key, r, w, timeout, sloppy, adds: adds, kind: HasType);
 
     private DataResult Answer(RequestError? error, DataValue? value = null) =>
-        new(error, error is null ? value : null) { RingVersion = _peers.Replicas.Ring.Version };
+        new(error, error is null ? value : null) { RingVersion = peers.Replicas.Ring.Version };
+
+    private GetResult RefusalOf(RequestError error) => values.ResultOf((error, null));
 }

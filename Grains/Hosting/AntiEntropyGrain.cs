@@ -136,7 +136,7 @@ internal sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing r
     /// <inheritdoc/>
     public Task ReceiveReminder(string reminderName, TickStatus status)
     {
-        // An earlier release may have left a reminder of another name in Orleans' table.
+        // A release before 0.3.0 may have left a reminder of another name in Orleans' table.
         if (reminderName is not (HandoffReminder or ExchangeReminder)) return Task.CompletedTask;
         AntiEntropyMetrics.ReminderTicks.Add(1, reminderName);
         return reminderName == HandoffReminder ? _hintSender.ContinueAsync() : RoundAsync();

@@ -20,11 +20,11 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Replicas;
 
 /// <summary>A vnode as a grain. It connects a replica with its observers, and passes each call to the mechanism that serves it.</summary>
-internal sealed partial class KeyRangeGrain(
+internal sealed class KeyRangeGrain(
     INodeStore store, CurrentRing ring, HybridLogicalClock clock, TimeProvider time, VersioningOptions options, StoreFailure failure,
     HintTable hints, RangeCompleteness completeness, OwnReplicas replicas, ILogger<KeyRangeGrain> logger)
-    : PinnedGrain, IKeyRangeGrain, IReplicaExchangeGrain, IReplicaReapGrain, IReplicaHandOverGrain, IReplicaListGrain, IReapPageGrain,
-        IReplicaTransferGrain, IReplicaBackupGrain
+    : PinnedGrain, IKeyRangeGrain, IReplicaExchangeGrain, IReplicaHandOverGrain, IReplicaListGrain, IReapPageGrain, IReplicaTransferGrain,
+        IReplicaBackupGrain
 {
     private Replica _replica = null!;
     private ReplicaCheck _check = null!;
@@ -72,7 +72,6 @@ internal sealed partial class KeyRangeGrain(
             _replica, Indexes, _check, acceptor, reaped, Get<TransferPace>(), Get<TransferProgress>(), services.GetService<CatchUp>());
         _handOver = new ReplicaHandOver(_replica, Indexes, _check, hints, ring);
         _reaping = new ReplicaReaping(_replica, Indexes, _check, acceptor, Get<DataTypeOptions>());
-        _reapingByName = new ReapingByName(_replica, _check, _reaping, buckets.StateOf, time, logger);
         services.GetService<RangeReapers>()?[id.Range] = new RangeReaper(_replica, Indexes, _check, _reaping, Get<Peers>());
         _reapedVersions = new(_replica, Indexes, _check, completeness, buckets, Get<Peers>(), Get<AntiEntropyOptions>().CallTimeout);
         services.GetService<ReapedVersionsByRange>()?[id.Range] = _reapedVersions;

@@ -22,7 +22,7 @@ using OrleansKv.Upgrade;
 namespace OrleansKv.Ring;
 
 /// <summary>A node's place in the ring; pinned to the node. Reentrant, so that no query waits for the store but the one that asks what is in it.</summary>
-internal sealed partial class RingGrain(
+internal sealed class RingGrain(
     CurrentRing ring, RingAgreement agreement, RingChanges changes, PlanViews plans, Peers peers, ClusterCatalog catalog,
     AccessLookup access, HintTable hints, IMemberStates members, INodeStore store, NodeStates states, KvNodeOptions options,
     BucketChanges buckets, StrayWrites strays, ReadRepair readRepair, WorkUnderWay requests, NodeJournals journals,

@@ -8,6 +8,7 @@ using OrleansKv.Logging;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
+using OrleansKv.Upgrade;
 using static System.FormattableString;
 
 namespace OrleansKv.Hosting;

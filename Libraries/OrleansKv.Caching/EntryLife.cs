@@ -12,7 +12,7 @@ namespace OrleansKv.Caching;
 /// <remarks>
 /// The cluster counts these times by its own clock. So an entry ends at the same moment for all hosts, even if their clocks differ.
 /// The store keeps a value for at least a second. A shorter life is padded to that, and readers take the padding off again. If it does not
-/// slide, it is written as equal sliding and total times, which hosts of earlier releases can read too.
+/// slide, it is written as equal sliding and total times.
 /// </remarks>
 /// <param name="Sliding">How long it lives after each use; null: uses change nothing.</param>
 /// <param name="Total">How long it lives at most; null: there is no limit. Without either, it lives as long as the bucket says.</param>
@@ -99,7 +99,7 @@ internal readonly record struct EntryLife(TimeSpan? Sliding, TimeSpan? Total)
             return TimeSpan.Zero;
         if (wanted == Total)
             return null;
-        // No use changes the time of the write. Nodes of earlier releases tell it only to the second.
+        // No use changes the time of the write.
         if ((value.WrittenAt ?? value.LastModified) + Total - now is { } rest && rest < wanted)
             wanted = rest;
         if (wanted <= TimeSpan.Zero)

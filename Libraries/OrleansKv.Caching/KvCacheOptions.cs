@@ -5,7 +5,7 @@ using OrleansKv.Coordination;
 namespace OrleansKv.Caching;
 
 /// <summary>The settings of a cache. Output caching uses the options named <c>OutputCache</c>.</summary>
-public sealed record KvCacheOptions : KvCacheOptionsBase
+public sealed record KvCacheOptions
 {
     /// <summary>The name of the options for output caching.</summary>
     public const string OutputCacheName = "OutputCache";
@@ -17,24 +17,24 @@ public sealed record KvCacheOptions : KvCacheOptionsBase
     /// The bucket of the entries, which the cache sets to last-write-wins. Output caching uses <c>output-cache</c> instead. 1 to 64 of
     /// <c>A-Z a-z 0-9 . _ -</c>; default <c>cache</c>.
     /// </summary>
-    public new string Bucket { get; set; } = "cache";
+    public string Bucket { get; set; } = "cache";
 
     /// <summary>
     /// A prefix of all keys, so that applications can share a bucket. At most 256 printable ASCII characters; default none.
     /// </summary>
-    public new string KeyPrefix { get; set; } = "";
+    public string KeyPrefix { get; set; } = "";
 
     /// <summary>How long a call waits. Leave room for a front door's failover after 2 s. 10 ms to 1 min; default 3 s.</summary>
-    public new TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(3);
+    public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
     /// Whether a failure of the cluster throws. If false, reads miss, writes are skipped, and a warning is logged once a minute. That loses
     /// sessions and logouts. Default true; for output caching false, where a miss is harmless and an eviction always throws.
     /// </summary>
-    public new bool ThrowOnFailure { get; set; } = true;
+    public bool ThrowOnFailure { get; set; } = true;
 
     /// <summary>The service key of the <see cref="IKvClient"/> to use. Default the unnamed client.</summary>
-    public new string? Client { get; set; }
+    public string? Client { get; set; }
 
     /// <summary>
     /// The most bytes that the bucket holds. Beyond them, the entries that expire soonest are evicted. It sets the bucket's quota and

@@ -19,7 +19,7 @@ internal sealed class KvOutputCacheStore(CacheEntries entries) : IOutputCacheBuf
 
     /// <summary>
     /// A response that lives less than a second has its <see cref="EntryLife.Padding"/> as the generation of an extra tag: this prefix, and
-    /// ticks. No real generation looks like that, so hosts of earlier releases take the response for evicted.
+    /// ticks. No real generation looks like that.
     /// </summary>
     private const string Padded = "padding=";
 

@@ -170,7 +170,7 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         var inForce = await _runner.RunAsync(
             new Call("put-bucket", null, null, IsWrite: true, MayRepeat: true),
             (address, token) => _transport.PutBucketAsync(address, bucket, properties, token), static _ => 0, cancellationToken);
-        return NoteChanged(bucket, properties, inForce);
+        return Recent.Note(bucket, inForce);
     }
 
     /// <inheritdoc/>

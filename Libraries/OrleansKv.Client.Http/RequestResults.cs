@@ -29,7 +29,7 @@ public sealed record KvGetResult(ImmutableArray<KvValue> Siblings, string? Conte
     };
 
     /// <summary>
-    /// When the cluster read a value that expires, by its own clock; null when none does, or a node of an earlier release answered. What
+    /// When the cluster read a value that expires, by its own clock; null when none does. What
     /// <see cref="KvValue.ExpiresAt"/> is beyond it is how long the value still lives, whatever the time is here.
     /// </summary>
     public DateTimeOffset? ReadAt { get; init; }

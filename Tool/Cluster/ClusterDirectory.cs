@@ -39,13 +39,13 @@ internal sealed class ClusterDirectory(string data)
             $"{data}/nodes.list", value.Select(static node => $"{node.Name} {node.Place} {string.Join(' ', node.Settings)}".TrimEnd()));
     }
 
-    /// <summary>How many nodes a cluster of an earlier release began with. It left only the nodes' settings.</summary>
+    /// <summary>How many nodes a cluster from before 0.3.0 began with. It left only the nodes' settings.</summary>
     public int? EarlierNodes => Nodes.Count > 0 ? null : Directory.GetFiles(data, "node-*.env").SelectMany(Lines)
         .FirstOrDefault(static line => line.StartsWith("Kv__Members=", StringComparison.Ordinal))?.Split(',').Length;
 
     public ClusterProcess this[string name] => new(data, name);
 
-    /// <summary>Null before the first successful start, and for an earlier release.</summary>
+    /// <summary>Null before the first successful start, and for a directory that has only <see cref="EarlierNodes"/>.</summary>
     public async Task<ClusterSettings?> LoadAsync() => await ReadAsync($"{data}/up.options") is { Count: > 0 } kept
         ? new(int.Parse(kept["nodes"]), int.Parse(kept["port"]), int.Parse(kept["silo_port"]), int.Parse(kept["gateway_port"]),
             kept["postgres"], kept["fsync"], kept["KV_SILO"], int.Parse(kept.GetValueOrDefault("redis_port", "0")))
@@ -109,7 +109,7 @@ internal sealed class ClusterDirectory(string data)
     }
 }
 
-/// <summary>The files of a cluster's directory. Settings are bash assignments, which earlier releases read and write too.</summary>
+/// <summary>The files of a cluster's directory. Settings are bash assignments, which release 0.3.0 reads and writes too.</summary>
 internal static class ShellFiles
 {
     /// <summary>The lines of a file; none if it is missing. Another command may delete it at any time.</summary>
@@ -141,7 +141,7 @@ internal static class ShellFiles
     /// <summary>Quotes the value of NAME=VALUE.</summary>
     public static string Assignment(string setting) => setting.Split('=', 2) is [var name, var value] ? $"{name}={Quote(value)}" : "";
 
-    /// <summary>The variables that a file sets. Bash reads it, because earlier releases used all its forms of quoting.</summary>
+    /// <summary>The variables that a file sets. Bash reads it, because releases before 0.3.0 used all its forms of quoting.</summary>
     public static async Task<Dictionary<string, string>> ReadAsync(string path)
     {
         if (!File.Exists(path)) return [];

@@ -12,8 +12,7 @@ public sealed class ReleasedPackageTests(BuiltPackages packages, HttpCluster clu
 
     private readonly string _release = packages.EmptyFolder();
 
-    public Task InitializeAsync() =>
-        packages.RunAsync(RepositoryFiles.Root, "bash", "-o", "pipefail", "-c", "git archive c601a0c | tar -x -C \"$0\"", _release);
+    public Task InitializeAsync() => ExtractAsync("c601a0c", _release);
 
     public Task DisposeAsync() => Task.CompletedTask;
 
@@ -27,9 +26,11 @@ public sealed class ReleasedPackageTests(BuiltPackages packages, HttpCluster clu
     }
 
     [Fact]
-    public async Task An_assembly_that_was_compiled_then_runs_without_recompiling()
+    public async Task An_assembly_that_was_compiled_against_the_last_release_runs_without_recompiling()
     {
-        await packages.RunAsync(_release, "dotnet", "build", "samples/ConsoleSample", "-o", "out", "-p:RunAnalyzers=false");
+        var last = packages.EmptyFolder();
+        await ExtractAsync("8847e8fb", last);
+        await packages.RunAsync(last, "dotnet", "build", "samples/ConsoleSample", "-o", $"{_release}/out", "-p:RunAnalyzers=false");
         var folder = packages.Project("net10.0", "OrleansKv.Client.Http");
         Copy("out", "OrleansKv.Samples.Console.dll", Directory.CreateDirectory(Path.Combine(folder, "lib")).FullName);
         await File.WriteAllTextAsync(
@@ -72,6 +73,9 @@ public sealed class ReleasedPackageTests(BuiltPackages packages, HttpCluster clu
         await File.WriteAllTextAsync(Directory.GetFiles(folder, "*.cs").Single(), cluster.Aim(readme.Blocks("csharp")[0]));
         Assert.Contains(expected, await packages.RunAsync(folder, "dotnet", verb), StringComparison.Ordinal);
     }
+
+    private async Task ExtractAsync(string commit, string folder) =>
+        await packages.RunAsync(RepositoryFiles.Root, "bash", "-o", "pipefail", "-c", $"git archive {commit} | tar -x -C \"$0\"", folder);
 
     private void Copy(string from, string pattern, string to)
     {

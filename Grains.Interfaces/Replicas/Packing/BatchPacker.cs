@@ -64,7 +64,7 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
         .Add(write.Precondition).Add(write.Known).Add(write.RingVersion).Add(write.Deadline.UtcTicks).Add(write.StandIn)
         .Add(write.IsTouch).Add((long?)write.KnownDigest).Add(write.KindVersion).Add(write.AsksForSeen, write.WriteId);
 
-    /// <summary>A second bit of the flag says that an id follows. Without one, the bytes are those of earlier releases.</summary>
+    /// <summary>A second bit of the flag says that an id follows. Without one, the bytes are those of release 0.3.0.</summary>
     private BatchPacker Add(bool isSet, WriteId? id) =>
         id is null ? Add(isSet) : Add(isSet ? 3L : 2L).Add((long)id.Key).Add(id.Fingerprint);
 
@@ -91,7 +91,7 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
     private BatchPacker Add(Proposal? proposal) => proposal is null ? Add(false) : Add(true)
         .Add(proposal.Ballot).Add(proposal.Written.Value).Add(proposal.Content).Add(proposal.Notes);
 
-    /// <summary>2 in the place of the flag marks a transaction. Earlier releases read any number but 0 as true.</summary>
+    /// <summary>2 in the place of the flag marks a transaction. Release 0.3.0 reads any number but 0 as true.</summary>
     private BatchPacker Add(CommandBatch? batch) => batch is null ? Add(false) : Add(batch.IsTransaction ? 2L : 1L)
         .Add(batch.Commands, static (to, each) => to.Add(each)).Add(batch.IsResp3).Add(batch.Watched).Add(batch.MaxBytes);
 

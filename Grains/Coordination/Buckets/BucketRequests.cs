@@ -17,7 +17,7 @@ internal sealed class BucketRequests(Peers peers, ClusterCatalog catalog, Bucket
         wanted = wanted with { RaisingTo = null };
         while (true)
         {
-            // A front door of an earlier release sends the default n for one that was left out.
+            // This call cannot leave n out, so the default n counts as left out.
             var omitsN = wanted.N == lookup.Defaults.N && former.N == peers.Ring.Snapshot.MostMembers;
             var result = await SetAsync(bucket, former, wanted, omitsN, expected: null, deadline);
             // Whether the request is a raise depends on the present properties.
@@ -57,8 +57,8 @@ internal sealed class BucketRequests(Peers peers, ClusterCatalog catalog, Bucket
     private static ChangedBucket Failed(RequestError error) => new(new(error, null));
 
     /// <summary>
-    /// Earlier releases lowered the default n to the size of a small cluster. Programs that set their properties at each start must go on
-    /// working. So a bucket that is in use keeps its n, if the request leaves n out or asks for that lowered default.
+    /// Releases before 0.3.0 lowered the default n to the size of a small cluster. Programs that set their properties at each start must
+    /// go on working. So a bucket that is in use keeps its n, if the request leaves n out or asks for that lowered default.
     /// </summary>
     private async Task<BucketResult> SetAsync(
         string bucket, BucketProperties former, BucketProperties wanted, bool omitsN, BucketProperties? expected, DateTimeOffset deadline)

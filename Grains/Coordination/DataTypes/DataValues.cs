@@ -148,7 +148,7 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
     private OperationId IdOf(string? key, DataOperation? operation, bool mayBeRetry)
     {
         if (key is null) return new(ids.Next());
-        // A coordinator of an earlier release must give a retry the same id.
+        // A coordinator of release 0.3.0 must give a retry the same id.
         if (!WriteIds.AreHonored(peers)) return new(OperationIds.Of(key));
         var id = OperationId.Of(OperationIds.Of(key), operation);
         return mayBeRetry ? id : new(id.Value);

@@ -33,7 +33,8 @@ internal static class CatalogRules
     public static RequestError TooManyBuckets { get; } =
         RequestRules.Invalid($"{MaxBuckets} buckets have their own properties, which is the limit. Drop some.");
 
-    /// <summary>Whether a cluster with this last step has its metadata in the catalog. An earlier release began an import empty.</summary>
+    /// <summary>Whether a cluster with this last step has its metadata in the catalog.</summary>
+    /// <remarks>A release before 0.3.0 began an import with an empty first step, which a store may still hold.</remarks>
     public static bool IsInForce(CatalogRecord? last) =>
         last is not null && (last.Version > 1 || CatalogState.Empty.Apply(last).Level != FeatureLevel.BeforeCatalog);
 

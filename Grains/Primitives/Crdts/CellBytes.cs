@@ -76,7 +76,7 @@ internal static class CellBytes
 /// <param name="Lifetime">How long they see it.</param>
 internal readonly record struct ShownCell(string Path, uint Digest, ReadOnlyMemory<byte> Shown, Lifetime Lifetime = default)
 {
-    /// <summary>Flags above the digest. Cells without expiry have none, as in earlier releases.</summary>
+    /// <summary>Flags above the digest. Cells without expiry have none.</summary>
     private const ulong HasWindow = 1UL << 32, Temporary = 1UL << 33;
 
     /// <summary>What it takes in a message, roughly.</summary>

@@ -18,7 +18,7 @@ internal readonly record struct Lifetime(long Window, bool IsTemporary)
 }
 
 /// <summary>
-/// The header of a cell with changes that expire. It saves parsing the cell. Other cells have none, so earlier releases can read them.
+/// The header of a cell with changes that expire. It saves parsing the cell. Other cells have none.
 /// </summary>
 /// <param name="First">The earliest expiry in the cell, in Unix milliseconds. Until then the cell reads as it was written.</param>
 /// <param name="Window">See <see cref="Lifetime.Window"/>.</param>

@@ -76,9 +76,6 @@ public sealed record CoordinationOptions
     /// <summary>How often unknown access keys make a node ask the others. 100 ms to 1 hour; default 5 s.</summary>
     public TimeSpan BucketRefreshInterval { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Has no effect: every node has the whole catalog. 1 to 1,000,000; default 10,000.</summary>
-    public int MaxCachedBuckets { get; init; } = 10_000;
-
     /// <summary>
     /// The cluster's feature level does not rise above this while the node is a member. It never lowers the level. The lowest level
     /// is 2, so 1 means 2. 1 to 3; default 3.
@@ -125,7 +122,6 @@ public sealed record CoordinationOptions
         OptionRange.Check(LatencyWindow, 8, 65_536);
         OptionRange.Check(DigestReadFromBytes, 0, int.MaxValue);
         OptionRange.Check(BucketRefreshInterval, TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1));
-        OptionRange.Check(MaxCachedBuckets, 1, 1_000_000);
         OptionRange.Check(MaxFeatureLevel, FeatureLevel.BeforeCatalog, FeatureLevel.Latest);
         if (BucketRules.Check(DefaultBucket, int.MaxValue, MaxTtl) is { } reason)
             throw new ArgumentOutOfRangeException(nameof(DefaultBucket), reason);

@@ -27,7 +27,7 @@ internal static class VersionSets
         if (Is(left, context, siblings, receipts)) return left;
         if (Is(right, context, siblings, receipts)) return right;
         if (!ContextPruning.IsTooLongToStore(context)) return new VersionSet(context, siblings) { Receipts = receipts };
-        // Only a new set is pruned. A longer one from an earlier release is taken as it is, or the two replicas would never be equal.
+        // Only a new set is pruned. A longer one, stored before 0.3.0, is taken as it is, or the two replicas would never be equal.
         var pruned = new VersionSet(ContextPruning.Prune(context, siblings), siblings) { Receipts = receipts };
         return AreEqual(pruned, left) ? left : AreEqual(pruned, right) ? right : pruned;
     }

@@ -43,7 +43,7 @@ internal static class WriteReceipts
 
     public static bool AreEqual(byte[]? left, byte[]? right) => left.AsSpan().SequenceEqual(right);
 
-    /// <summary>For a set that leaves its cluster. The reader may be an earlier release, and retries do not follow it there.</summary>
+    /// <summary>For a set that leaves its cluster. The reader may be release 0.3.0, and retries do not follow it there.</summary>
     public static VersionSet WithoutReceipts(this VersionSet set) => set.Receipts is null ? set : set with { Receipts = null };
 
     /// <summary>The write that has used the id's key within the window; null if the set knows none.</summary>

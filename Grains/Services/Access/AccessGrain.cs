@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Access.Clients;
 using OrleansKv.Pinning;
 using OrleansKv.Time;
@@ -6,29 +5,26 @@ using OrleansKv.Time;
 namespace OrleansKv.Access;
 
 /// <summary>Answers questions about access keys, and changes them, on the silo that took the call.</summary>
-internal sealed class AccessGrain(IServiceProvider services) : WorkerGrain, IAccessGrain, IKeyLimitsGrain, IOpenToClients
+internal sealed class AccessGrain(AccessLookup lookup, ClockSync clocks) : WorkerGrain, IAccessGrain, IKeyLimitsGrain, IOpenToClients
 {
-    private readonly AccessLookup _lookup = services.GetRequiredService<AccessLookup>();
-    private readonly ClockSync _clocks = services.GetRequiredService<ClockSync>();
-
     /// <inheritdoc/>
     public async ValueTask<AccessAnswer> CheckAsync(PresentedKey? presented)
     {
-        var answer = await _lookup.CheckAsync(presented?.Text);
-        return answer with { Key = Shown(answer.Key), Clock = _clocks.Read() };
+        var answer = await lookup.CheckAsync(presented?.Text);
+        return answer with { Key = Shown(answer.Key), Clock = clocks.Read() };
     }
 
     /// <inheritdoc/>
-    public async ValueTask<AccessReply> ListAsync() => Shown(await _lookup.ListAsync());
+    public async ValueTask<AccessReply> ListAsync() => Shown(await lookup.ListAsync());
 
     /// <inheritdoc/>
-    public async ValueTask<AccessReply> AddAsync(AccessKey key) => Shown(await _lookup.AddAsync(key));
+    public async ValueTask<AccessReply> AddAsync(AccessKey key) => Shown(await lookup.AddAsync(key));
 
     /// <inheritdoc/>
-    public async ValueTask<AccessReply> WithdrawAsync(string id) => Shown(await _lookup.WithdrawAsync(id));
+    public async ValueTask<AccessReply> WithdrawAsync(string id) => Shown(await lookup.WithdrawAsync(id));
 
     async ValueTask<AccessReply> IKeyLimitsGrain.SetLimitsAsync(string id, KeyLimits limits) =>
-        Shown(await _lookup.SetLimitsAsync(id, limits));
+        Shown(await lookup.SetLimitsAsync(id, limits));
 
     private static AccessReply Shown(AccessReply reply) => reply with { Keys = [.. reply.Keys.Select(static key => Shown(key)!)] };
 

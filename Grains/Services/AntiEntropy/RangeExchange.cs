@@ -1,4 +1,5 @@
 using OrleansKv.Replicas;
+using OrleansKv.Storage.Index;
 using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
@@ -33,7 +34,7 @@ internal sealed class RangeExchange(
     public CancellationToken Stopping { get; init; }
 
     /// <summary>Only these leaves are repaired.</summary>
-    public (int First, int End) Leaves { get; init; } = (0, MerkleTree.Leaves);
+    public (int First, int End) Leaves { get; init; } = (0, MerkleLevels.Leaves);
 
     /// <summary>Whether to leave the work to a peer that is about to fetch the whole range. Both would move the same records.</summary>
     public bool MayPostpone { get; init; }
@@ -66,7 +67,7 @@ internal sealed class RangeExchange(
             result.IsPostponed = MayPostpone && compared.AwaitsCopy && !theirs.IsEmpty;
             if (theirs.IsEmpty || result.IsPostponed) return [];
             mine = Own(await WaitAsync(own.Replica.CompareAsync(scope, level + 1, theirs)));
-            if (level + 1 == MerkleTree.LeafLevel) return [.. mine.Select(static leaf => leaf.Index)];
+            if (level + 1 == MerkleLevels.LeafLevel) return [.. mine.Select(static leaf => leaf.Index)];
         }
 
         return [];
@@ -86,7 +87,7 @@ internal sealed class RangeExchange(
         var theirs = await AskAsync(ExchangeSize.Of(leaves.Length, sizeof(int)), call, static reply => ExchangeSize.Of(reply.Keys.Length));
         Check(theirs.Status);
         var isListed = leaves[..theirs.Leaves].ToHashSet();
-        var ownKeys = mine.Keys.Where(key => isListed.Contains(MerkleTree.LeafOf(key.Key))).ToHashSet();
+        var ownKeys = mine.Keys.Where(key => isListed.Contains(RangeKeys.LeafOf(key.Key))).ToHashSet();
         ImmutableArray<ulong> wanted =
             pushesOnly ? [] : [.. theirs.Keys.Where(key => !ownKeys.Contains(key)).Select(static key => key.Key)];
         ownKeys.ExceptWith(theirs.Keys);

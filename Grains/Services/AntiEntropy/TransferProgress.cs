@@ -15,7 +15,7 @@ internal sealed class TransferProgress(Peers peers, TransferPace pace)
     /// <summary>A restarted node that has found fewer keys to differ has missed too little to ask for sizes.</summary>
     private const int ManyKeys = 256;
 
-    /// <summary>Nodes of earlier releases may list all their keys to tell their sizes.</summary>
+    /// <summary>Asking for the sizes costs a call to each peer, so the answers are kept so long.</summary>
     private static readonly TimeSpan SizesKept = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RateWindow = TimeSpan.FromSeconds(5);
 

@@ -187,7 +187,7 @@ internal sealed class HandOver(
         var own = peers.Grains.Replica<IReplicaHandOverGrain>(range, peers.Node);
         var (isFound, mayLack) = (held.IsFound, held.LeftOut?.SequenceEqual(homes[false]) != true);
         var (listed, dropped, waiting, busy, withoutHint) = (0, 0, 0, 0, 0);
-        for (var leaf = 0; leaf < MerkleTree.Leaves;)
+        for (var leaf = 0; leaf < MerkleLevels.Leaves;)
         {
             // While it is too early, it only matters whether there is anything to drop.
             var (begun, most) = (Now, IsEarly(range, held) ? KeysPerDrop : ListsPerPage * options.MaxListedKeys);
@@ -199,7 +199,7 @@ internal sealed class HandOver(
             if (isFound && !isDrained) _found += page.Keys.Length + page.Waiting;
             (listed, waiting) = (listed + page.Keys.Length, waiting + page.Waiting);
             (busy, withoutHint) = (busy + page.Busy, withoutHint + page.WithoutHint);
-            (held.IsFound, held.Keys) = (isFound && page.NextLeaf < MerkleTree.Leaves, page.Total + page.Busy);
+            (held.IsFound, held.Keys) = (isFound && page.NextLeaf < MerkleLevels.Leaves, page.Total + page.Busy);
             if (page.Total > 0) await pace.RestAsync(begun, CancellationToken.None);
             if (!page.Keys.IsEmpty || (page.Waiting > 0 && mayLack))
             {

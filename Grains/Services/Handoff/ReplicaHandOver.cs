@@ -24,7 +24,7 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
     {
         var (status, held) = await check.PrepareAsync(ringVersion, withLeaves: false);
         // Before the index is read: a write that ends during the scan may be missing from it.
-        var page = new ForeignKeysReply(status, [], 0, replica.InFlight.Count) { NextLeaf = MerkleTree.Leaves };
+        var page = new ForeignKeysReply(status, [], 0, replica.InFlight.Count) { NextLeaf = MerkleLevels.Leaves };
         if (held is null) return page;
         var buckets = held.Buckets.Select(each => (each.Name, N: check.ReplicasOf(each.Name), each.Totals.Keys)).ToList();
         // A bucket whose first key has just come has no N yet. Its keys count as busy, so that the range is looked at again.
@@ -114,7 +114,7 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
         RangeScan scan, IReadOnlyCollection<string> buckets, int firstLeaf, int maxKeys)
     {
         var keys = scan.ByHash(buckets, StartOf(firstLeaf), int.CreateSaturating(maxKeys + 1L));
-        if (keys.Count <= maxKeys) return (MerkleTree.Leaves, keys);
+        if (keys.Count <= maxKeys) return (MerkleLevels.Leaves, keys);
         var cut = RangeKeys.LeafOf(keys[^1].Hash);
         keys.RemoveAll(key => key.Hash >= StartOf(cut));
         if (keys.Count > 0) return (cut, keys);

@@ -9,7 +9,12 @@ namespace OrleansKv.AntiEntropy;
 /// <param name="leafOf">The sum of each leaf; null for a tree without keys.</param>
 internal sealed class MerkleLevels(Func<int, ulong>? leafOf)
 {
-    private static readonly int[] Widths = [1, 4, 64, MerkleTree.Leaves];
+    public const int Leaves = 1 << RangeKeys.LeafBits;
+
+    /// <summary>The level of the leaves; the root's is 0.</summary>
+    public const int LeafLevel = 3;
+
+    private static readonly int[] Widths = [1, 4, 64, Leaves];
 
     /// <summary>The tree of a range's buckets with so many home replicas or more.</summary>
     public static MerkleLevels Of(RangeKeys keys, int sharedBy) => new(keys.Count == 0 ? null : leaf => keys.Leaf(sharedBy, leaf));
@@ -18,7 +23,7 @@ internal sealed class MerkleLevels(Func<int, ulong>? leafOf)
     public ulong Hash(int level, int index)
     {
         if (leafOf is null) return 0;
-        if (level == MerkleTree.LeafLevel) return leafOf(index);
+        if (level == LeafLevel) return leafOf(index);
         var (hash, isEmpty, children) = (0UL, true, FanOut(level));
         for (var child = index * children; child < (index + 1) * children; child++)
         {
@@ -30,11 +35,14 @@ internal sealed class MerkleLevels(Func<int, ulong>? leafOf)
         return isEmpty ? 0 : hash;
     }
 
-    /// <summary>See <see cref="MerkleTree.Compare"/>.</summary>
+    /// <summary>
+    /// Compares nodes of a level with another replica's. Returns this tree's hashes of the children of those that differ or, at the
+    /// level of the leaves, of the differing leaves themselves.
+    /// </summary>
     public ImmutableArray<TreeHash> Compare(int level, ImmutableArray<TreeHash> others)
     {
         var differing = others.Where(other => other.Hash != Hash(level, other.Index)).Select(static other => other.Index);
-        var below = level == MerkleTree.LeafLevel ? level : level + 1;
+        var below = level == LeafLevel ? level : level + 1;
         if (below > level) differing = differing.SelectMany(index => Enumerable.Range(index * FanOut(level), FanOut(level)));
         return [.. differing.Select(index => new TreeHash(index, Hash(below, index)))];
     }

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
 using OrleansKv.Pinning;
@@ -14,7 +13,8 @@ namespace OrleansKv.Reaping;
 /// is the first home replica. The faster keys are written, the sooner it comes.
 /// </summary>
 internal sealed class ReapGrain(
-    ReapingOptions options, CurrentRing ring, INodeStore store, ILogger<ReapGrain> logger, IServiceProvider services)
+    ReapingOptions options, CurrentRing ring, INodeStore store, Peers peers, NodeMemory memory, RangeReapers reapers,
+    RestoreActivity restore, NodeHorizon horizon, NodeMarks marks, OldStoreSweep sweep, ILogger<ReapGrain> logger)
     : PinnedGrain, IReapGrain, IReapSurveyGrain, IReapHorizonGrain
 {
     /// <summary>A round comes early when the node's new keys take so much memory.</summary>
@@ -28,14 +28,7 @@ internal sealed class ReapGrain(
     /// <summary>A round that is in no hurry waits up to so long, or an eighth of the interval, to share a survey with others.</summary>
     private static readonly TimeSpan LongestSurveyWait = TimeSpan.FromSeconds(8);
 
-    private readonly Peers _peers = services.GetRequiredService<Peers>();
-    private readonly NodeMemory _memory = services.GetRequiredService<NodeMemory>();
-    private readonly RangeReapers _reapers = services.GetRequiredService<RangeReapers>();
-    private readonly RestoreActivity _restore = services.GetRequiredService<RestoreActivity>();
-    private readonly NodeHorizon _horizon = services.GetRequiredService<NodeHorizon>();
-    private readonly NodeMarks _marks = services.GetRequiredService<NodeMarks>();
-    private readonly OldStoreSweep _sweep = services.GetRequiredService<OldStoreSweep>();
-    private readonly ReapSurveys _surveys = new(services.GetRequiredService<Peers>(), options, services.GetRequiredService<NodeHorizon>());
+    private readonly ReapSurveys _surveys = new(peers, options, horizon);
     private readonly CancellationTokenSource _stopping = new();
     private bool _hasConfirmed;
     private TimeSpan _dueAt;
@@ -51,7 +44,7 @@ internal sealed class ReapGrain(
 
     private string Node => this.GetPrimaryKeyString();
 
-    private TimeSpan Now => _peers.Time.GetElapsedTime(0);
+    private TimeSpan Now => peers.Time.GetElapsedTime(0);
 
     private TimeSpan Tick => options.Interval < ReapRound.ShortWait ? options.Interval : ReapRound.ShortWait;
 
@@ -61,7 +54,7 @@ internal sealed class ReapGrain(
         _dueAt = Now + options.Interval;
         this.RegisterGrainTimer(TickAsync, new GrainTimerCreationOptions(Tick, Tick) { Interleave = true });
         // Not in a timer's tick, for whose end a stop would wait.
-        _ = _sweep.RunAsync(_stopping.Token);
+        _ = sweep.RunAsync(_stopping.Token);
         return Task.CompletedTask;
     }
 
@@ -78,13 +71,13 @@ internal sealed class ReapGrain(
     /// <inheritdoc/>
     public ValueTask<ReapStatus> GetStatusAsync()
     {
-        TimeSpan? age = _endedAt is { } at ? _peers.Time.GetElapsedTime(at) : null;
-        return ValueTask.FromResult(new ReapStatus(Node, _pending, _confirmed, _reaped, age, _sweep.WaitsFor ?? _waitsFor)
+        TimeSpan? age = _endedAt is { } at ? peers.Time.GetElapsedTime(at) : null;
+        return ValueTask.FromResult(new ReapStatus(Node, _pending, _confirmed, _reaped, age, sweep.WaitsFor ?? _waitsFor)
         {
-            Time = _peers.Time.GetUtcNow(),
-            IsMemoryShort = _memory.IsNearlyFull,
-            IsRestoring = _restore.WasActiveWithin(options.ConfirmedFor),
-            Promised = _horizon.State.Promised,
+            Time = peers.Time.GetUtcNow(),
+            IsMemoryShort = memory.IsNearlyFull,
+            IsRestoring = restore.WasActiveWithin(options.ConfirmedFor),
+            Promised = horizon.State.Promised,
             WantsHorizon = _hasConfirmed || HasDeletionAfterHorizon(),
         });
     }
@@ -98,24 +91,24 @@ internal sealed class ReapGrain(
 
     async ValueTask<bool> IReapHorizonGrain.AdvanceAsync(long promised, ReapHorizon reached)
     {
-        _marks.Hear(reached);
-        return _horizon.Promise(promised) && await _horizon.SaveAsync();
+        marks.Hear(reached);
+        return horizon.Promise(promised) && await horizon.SaveAsync();
     }
 
     /// <summary>In this turn: <c>CancelAsync</c> would leave it, for another thread.</summary>
     private void Stop() => _stopping.Cancel();
 
     /// <summary>A deletion of many keys is forgotten too, and then no longer hides the keys of an old store.</summary>
-    private bool HasDeletionAfterHorizon() => _peers.Deletions.All.Select(static deletion => deletion.FinishedAt ?? 0)
-        .Append(_peers.Deletions.ForgottenUpTo).Max() > _horizon.State.Reached.Time;
+    private bool HasDeletionAfterHorizon() => peers.Deletions.All.Select(static deletion => deletion.FinishedAt ?? 0)
+        .Append(peers.Deletions.ForgottenUpTo).Max() > horizon.State.Reached.Time;
 
     private async Task TickAsync(CancellationToken cancellationToken)
     {
-        if (_horizon.State.IsBehind) return;
-        var isHurried = _memory.AddedBytes - _addedBytes >= BytesPerRound || _memory.IsNearlyFull;
+        if (horizon.State.IsBehind) return;
+        var isHurried = memory.AddedBytes - _addedBytes >= BytesPerRound || memory.IsNearlyFull;
         if (Now < _dueAt && !isHurried) return;
         var wait = TimeSpan.FromTicks(Math.Min(options.Interval.Ticks / 8, (isHurried ? Tick / 2 : LongestSurveyWait).Ticks));
-        _addedBytes = _memory.AddedBytes;
+        _addedBytes = memory.AddedBytes;
         // Whatever fails, nothing is removed that was not confirmed.
         var failure = await Fallible.FailureOfAsync(() => RunRoundAsync(wait, cancellationToken), "a node did not answer in time");
         _waitsFor = failure ?? _waitsFor;
@@ -144,13 +137,13 @@ internal sealed class ReapGrain(
         await Task.WhenAll(failures);
         (_pending, _confirmed) = (tallies.Sum(static tally => tally.Pending), tallies.Sum(static tally => tally.Confirmed));
         _waitsFor = _pending > 0 ? obstacle : null;
-        (_endedAt, _failingSince) = (_peers.Time.GetTimestamp(), null);
+        (_endedAt, _failingSince) = (peers.Time.GetTimestamp(), null);
         ReapMetrics.Tombstones.Record(_pending, KvMetrics.Of(Node));
 
         async Task ReapAsync(int range)
         {
-            await _peers.OpenOwnAsync(range);
-            var tally = await _reapers[range].RunAsync(round);
+            await peers.OpenOwnAsync(range);
+            var tally = await reapers[range].RunAsync(round);
             tallies.Add(tally);
             if (tally.Reaped == 0) return;
             _reaped += tally.Reaped;
@@ -162,14 +155,14 @@ internal sealed class ReapGrain(
     /// <summary>Hears from all nodes. Also returns why some keys cannot go, or null.</summary>
     private async Task<(ReapRound Round, string? Obstacle)> BeginRoundAsync(RingSnapshot snapshot, ImmutableArray<int> own, TimeSpan wait)
     {
-        var (began, now) = (Now, _peers.Time.GetUtcNow());
+        var (began, now) = (Now, peers.Time.GetUtcNow());
         var survey = await _surveys.TakeAsync(snapshot, own, wait);
         var obstacle = survey.IsRestoring ? "a restore may still bring older versions"
             : survey.Absent.Min(StringComparer.Ordinal) is { } away ? $"node {away} is down: it may hold older versions" : null;
         _allUpSince = obstacle is not null ? null : snapshot.Version == _ringVersion ? _allUpSince ?? began : began;
         _ringVersion = snapshot.Version;
 
-        var (backlogs, copies) = (_peers.Replication.Backlogs(now), _peers.Replication.State.Copies);
+        var (backlogs, copies) = (peers.Replication.Backlogs(now), peers.Replication.State.Copies);
         // A late batch from the source gets a new ballot, so the floor does not refuse it.
         foreach (var copy in copies.Where(static copy => copy.LinkId is not null)) backlogs.TryAdd(copy.Bucket, TimeSpan.Zero);
         var time = survey.Time ?? now;

@@ -13,9 +13,6 @@ internal static partial class ReapLog
     [LoggerMessage(1701, LogLevel.Warning, "A round of reaping ended early: {Reason}; the next one takes it up")]
     public static partial void RoundFailed(this ILogger logger, string reason);
 
-    [LoggerMessage(1703, LogLevel.Error, "Replica {Replica}: the store could not be read for the keys that have ended: {Reason}")]
-    public static partial void EndedKeysNotRead(this ILogger logger, KeyRangeId replica, string reason);
-
     [LoggerMessage(1705, LogLevel.Warning, "This node's old store still withholds key ranges that may hold reaped values: {Reason}")]
     public static partial void OldStoreWaits(this ILogger logger, string reason);
 

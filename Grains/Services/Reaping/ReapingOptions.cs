@@ -25,9 +25,6 @@ public sealed record ReapingOptions
     /// <summary>Keys of a range in one message. A round sends as many messages as it needs. 1 to 100,000; default 1,000.</summary>
     public int MaxKeysPerRange { get; init; } = 1_000;
 
-    /// <summary>Has no effect: any number of keys may wait for their second confirmation. 1 to 1,000,000; default 20,000.</summary>
-    public int MaxConfirmed { get; init; } = 20_000;
-
     /// <summary>Timeout of each call. 1 ms to 10 s; default 5 s.</summary>
     public TimeSpan CallTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
@@ -39,7 +36,6 @@ public sealed record ReapingOptions
         OptionRange.Check(ConfirmedFor, TimeSpan.FromSeconds(1), TimeSpan.FromDays(1));
         OptionRange.Check(Interval, TimeSpan.FromMilliseconds(100), TimeSpan.FromDays(1));
         OptionRange.Check(MaxKeysPerRange, 1, 100_000);
-        OptionRange.Check(MaxConfirmed, 1, 1_000_000);
         OptionRange.Check(CallTimeout, TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(10));
     }
 }

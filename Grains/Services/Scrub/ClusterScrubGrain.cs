@@ -9,7 +9,7 @@ using OrleansKv.Telemetry;
 
 namespace OrleansKv.Scrub;
 
-/// <summary>Asks all nodes at once. One that is down, or runs an earlier release, does not hold up the others.</summary>
+/// <summary>Asks all nodes at once. One that is down does not hold up the others.</summary>
 internal sealed class ClusterScrubGrain(Peers peers, AntiEntropyOptions options, ILogger<ClusterScrubGrain> logger)
     : WorkerGrain, IClusterScrubGrain, IOpenToClients
 {
@@ -27,9 +27,9 @@ internal sealed class ClusterScrubGrain(Peers peers, AntiEntropyOptions options,
             return new(node, "the node is down", null);
         try
         {
+            if (requests) return new(node, null, await WaitAsync(GrainFactory.GetGrain<IScrubGrain>(node).RequestAsync()));
             var report = await WaitAsync(GrainFactory.GetGrain<IRingGrain>(node).GetReportAsync());
-            if (report.Scrub?.ShownTo(Caller.Key) is not { } status) return new(node, "its release has no scrub", null);
-            return new(node, null, requests ? await WaitAsync(GrainFactory.GetGrain<IScrubGrain>(node).RequestAsync()) : status);
+            return new(node, null, report.Scrub?.ShownTo(Caller.Key));
         }
         catch (Exception exception)
         {

@@ -2,7 +2,7 @@ using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Scrub;
 
-/// <summary>What a node keeps of its scrubs. An earlier release ignores it.</summary>
+/// <summary>What a node keeps of its scrubs.</summary>
 internal sealed record ScrubState
 {
     public const string Name = "scrub";

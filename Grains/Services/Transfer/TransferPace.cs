@@ -19,7 +19,7 @@ internal sealed class TransferPace(int maxKeys, double maxSlowdown, TimeSpan cal
     /// <summary>Timers fire late by about this much. The next slices make up for it.</summary>
     private static readonly TimeSpan TimerSlack = TimeSpan.FromMilliseconds(4);
 
-    /// <summary>Nodes of earlier releases do not rest. They must not build up a debt that stops all others.</summary>
+    /// <summary>Callers that do not rest must not build up a debt that stops all others.</summary>
     private static readonly TimeSpan MaxDebt = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan HeardFor = TimeSpan.FromMilliseconds(500);
 
@@ -80,7 +80,7 @@ internal sealed class TransferPace(int maxKeys, double maxSlowdown, TimeSpan cal
     /// <summary>After a batch was copied: sizes the next one, and rests as long as its source or its receiver asks.</summary>
     public Task RestAsync(TimeSpan begun, int keys, SliceCost? read, SliceCost? stored, CancellationToken stopping)
     {
-        // A node of an earlier release does not measure, so the whole time counts here.
+        // For a reply without a cost, the whole time counts here.
         (read, stored) = (read ?? Spend(begun), stored ?? Spend(begun));
         var (share, rest) = (Math.Min(read.Share, stored.Share), Max(read.Rest, stored.Rest));
         lock (_lock)

@@ -15,7 +15,7 @@ namespace OrleansKv.Storage.Index;
 internal readonly record struct BucketTotals(
     long Keys, long Bytes, long Ending, long Tombstones, long TombstoneBytes, long Values, long Damaged, ulong Checksum)
 {
-    /// <summary>Keys that a transaction holds. The row has this only if there are some, so rows of earlier releases stay valid.</summary>
+    /// <summary>Keys that a transaction holds. The row has this only if there are some, so rows without it stay valid.</summary>
     public long Intents { get; init; }
 
     /// <summary>What stands for a key in checksums and Merkle leaves.</summary>

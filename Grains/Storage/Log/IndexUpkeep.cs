@@ -26,7 +26,7 @@ internal sealed class IndexUpkeep(
     public bool IsReplaySlow => !_isPutOff && state.ColdChanges - _flushedChanges >= QuickColdChanges;
 
     /// <summary>
-    /// Earlier releases saved their index in these files. After a rollback, a stale one would bring removed keys back.
+    /// Releases up to 0.2.63030438 saved their index in these files. After a rollback, a stale one would bring removed keys back.
     /// </summary>
     public static bool IsSnapshot(string name) => Segment.NumberOf(name, "index-", ".snapshot") is not null;
 

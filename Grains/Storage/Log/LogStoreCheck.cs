@@ -63,8 +63,8 @@ internal static class LogStoreCheck
             States: states,
             LiveBytes: live,
             DeadBytes: recovery.RecordBytes - live,
-            Damage: [.. recovery.Damage.OrderBy(static damage => damage.Segment, StringComparer.Ordinal).ThenBy(static damage => damage.Start)],
-            Snapshots: []);
+            Damage: [.. recovery.Damage.OrderBy(static damage => damage.Segment, StringComparer.Ordinal)
+                .ThenBy(static damage => damage.Start)]);
     }
 
     private static async ValueTask<long> CountConsensusAsync(RangeKeys range)
@@ -87,14 +87,12 @@ internal static class LogStoreCheck
 /// <param name="LiveBytes">Bytes of the newest record of each key and state.</param>
 /// <param name="DeadBytes">Bytes of all other records.</param>
 /// <param name="Damage">Damaged stretches, in the order of the log.</param>
-/// <param name="Snapshots">Empty: the index snapshots of earlier releases are not used.</param>
 internal sealed record LogStoreReport(
     string Node, ulong Epoch, LogStoreRecovery Recovery, ImmutableSortedDictionary<string, long> Records, long Keys, long States,
-    long LiveBytes, long DeadBytes, ImmutableArray<LogStoreDamage> Damage, ImmutableArray<LogStoreSnapshotReport> Snapshots)
+    long LiveBytes, long DeadBytes, ImmutableArray<LogStoreDamage> Damage)
 {
     /// <summary>True when anything is damaged, known or not. What a crash left of unfinished records is no damage.</summary>
-    public bool IsDamaged =>
-        Damage.Length > 0 || Recovery.DamagedHeaders > 0 || Recovery.IsCutShort || Snapshots.Any(static each => each.Problem is not null);
+    public bool IsDamaged => Damage.Length > 0 || Recovery.DamagedHeaders > 0 || Recovery.IsCutShort;
 
     /// <inheritdoc cref="LogStoreRecovery.Segments"/>
     public int Segments => Recovery.Segments;
@@ -141,9 +139,3 @@ internal enum LogStoreDamageReason
     /// <summary>Neither copy of a segment's header is whole.</summary>
     DamagedHeader,
 }
-
-/// <summary>What a check by an earlier release found of an index snapshot.</summary>
-/// <param name="Name">The file's name.</param>
-/// <param name="Bytes">Its length.</param>
-/// <param name="Problem">Why a start would not use it, or what it says otherwise than the segments; null when it is right.</param>
-internal sealed record LogStoreSnapshotReport(string Name, long Bytes, string? Problem);

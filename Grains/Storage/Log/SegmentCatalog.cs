@@ -28,7 +28,7 @@ internal sealed record SegmentHeader(
     private const int NameOffset = 52;
     private const int StampOffset = BlockBytes - 8;
 
-    /// <summary>The file's <see cref="IStoreDirectory.GetStampAsync">stamp</see> when it was made; 0 in earlier releases.</summary>
+    /// <summary>The file's <see cref="IStoreDirectory.GetStampAsync">stamp</see> when it was made; 0 up to release 0.2.0.</summary>
     internal uint Stamp { get; init; }
 
     /// <summary>The newest segment that a start has found to be a copy; 0 if none has.</summary>

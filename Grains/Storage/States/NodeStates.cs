@@ -137,7 +137,7 @@ internal sealed class NodeStates(INodeStore store, HybridLogicalClock clock, Tim
         version is null ? null : string.Create(CultureInfo.InvariantCulture, $"{version.Dot.Actor.Epoch:x}-{version.Dot.Counter}");
 }
 
-/// <summary>A state that an earlier release would ignore or misread. The store's format is raised before it is written.</summary>
+/// <summary>A state that release 0.3.0 would ignore or misread. The store's format is raised before it is written.</summary>
 internal interface INeedsFormat
 {
     /// <summary>The lowest format of a store that may hold it; null for any.</summary>

@@ -21,7 +21,7 @@ internal sealed class FoundingSettings(
 
     private readonly StateKeeper<Kept> _keeper = states.KeeperOf<Kept>("settings", GrainId.Create("ring", silo.Name));
 
-    /// <summary>False for a new store, and for one of an earlier release.</summary>
+    /// <summary>False for a new store, and for one from before 0.3.0.</summary>
     public bool AreRecorded => _keeper.Stored?.Values.IsEmpty == false;
 
     /// <summary>True while a fixed setting has a value that the store has not recorded.</summary>

@@ -77,7 +77,7 @@ internal sealed class MarkExchange(
         }
     }
 
-    /// <summary>Returns the peer's note. An earlier release sends none.</summary>
+    /// <summary>Returns the peer's note, if it sent one.</summary>
     private async Task<MarkNote?> ExchangeAsync(string peer)
     {
         var digest = new GossipDigest([], IsWhole: false) { Marks = marks.NoteFor(peer) };

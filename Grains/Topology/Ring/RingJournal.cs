@@ -85,7 +85,7 @@ internal sealed record RingRecord : INeedsFormat
     /// <summary>What it has accepted for the next version; null for nothing.</summary>
     public RingState? Accepted { get; init; }
 
-    /// <summary>A rise of the level is stored here before the catalog has it. An earlier release would finish and apply it.</summary>
+    /// <summary>A rise of the level is stored here before the catalog has it. Release 0.3.0 would finish and apply it.</summary>
     int? INeedsFormat.Format =>
         Math.Max(CatalogChange.LevelSetBy(Catalog), CatalogChange.LevelSetBy(Accepted?.Catalog)) is > FeatureLevel.Catalog and var level
             ? level

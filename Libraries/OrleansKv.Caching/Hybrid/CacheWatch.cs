@@ -69,7 +69,7 @@ internal sealed class CacheWatch(IKvClient client, LocalCopies copies, KvCacheOp
 
     private async Task SwitchFeedOnAsync(CancellationToken stop)
     {
-        // A new bucket gets both in one write, because nodes of an earlier release cannot merge concurrent changes.
+        // A new bucket gets both in one write.
         await new PackageBucket(client, options.Bucket, static found => found.Conflict == KvConflict.LastWriteWins
             ? found
             : found with { Conflict = KvConflict.LastWriteWins, Changes = true }).PrepareAsync(stop);

@@ -83,7 +83,7 @@ internal sealed class BulkPuts(IKvClient client, HttpTransport? http, RequestRun
         catch (KvException exception)
         {
             BeginPause();
-            // An earlier release answers 405. A proxy may refuse the method or the size.
+            // A proxy may refuse the method or the size.
             return exception.Status is < 500 or 501 ? [] : [.. puts.Select(_ => new KvOutcome<KvWriteResult>(null, exception))];
         }
     }

@@ -8,7 +8,7 @@ public static class KvBucketUpdates
     private const int MaxConflicts = 100;
 
     /// <summary>Changes a bucket's properties by compare-and-set, so that it never undoes a concurrent change.</summary>
-    /// <remarks>With nodes of an earlier release, or your own <see cref="IKvClient"/>, it is a read and a put, and not atomic.</remarks>
+    /// <remarks>With your own <see cref="IKvClient"/>, it is a read and a put, and not atomic.</remarks>
     /// <param name="client">The client.</param>
     /// <param name="bucket">The bucket.</param>
     /// <param name="change">

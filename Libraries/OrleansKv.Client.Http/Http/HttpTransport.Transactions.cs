@@ -14,7 +14,6 @@ internal sealed partial class HttpTransport
         message.Content = new ReadOnlyMemoryContent(Write(steps)) { Headers = { ContentType = Json } };
         if (id is not null) Add(message.Headers, IdHeader, id);
         using var response = await SendAsync(message, cancellationToken);
-        if (response.StatusCode == HttpStatusCode.NotFound) throw KvErrors.NoTransactions();
         if (response.StatusCode != HttpStatusCode.OK) throw await HttpErrors.ReadAsync(response, 0, cancellationToken);
         var results = (await ReadAsync(response, ClientJson.Default.StepResultsDocument, cancellationToken)).Results;
         return results.Length == steps.Length && Array.TrueForAll(results, static result => result is not null)

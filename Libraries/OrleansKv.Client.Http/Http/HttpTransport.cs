@@ -156,21 +156,14 @@ internal sealed partial class HttpTransport : IKvTransport
         return await BucketAsync(message, cancellationToken);
     }
 
-    public async Task<BucketProperties?> PatchBucketAsync(
+    public async Task<BucketProperties> PatchBucketAsync(
         string address, string bucket, BucketChange change, CancellationToken cancellationToken)
     {
         using var message = new HttpRequestMessage(HttpMethod.Patch, TargetWriter.Bucket(address, bucket, change.Values));
         message.Content = new ByteArrayContent(BucketText.Write(change)) { Headers = { ContentType = Json } };
         if (change.Values.KeepsConflictUnderKeys) message.Headers.Add("X-Kv-Keep-Conflict", "if-keys");
         foreach (var tag in change.IfMatch ?? []) Add(message.Headers, "If-Match", $"\"{tag}\"");
-        try
-        {
-            return await BucketAsync(message, cancellationToken);
-        }
-        catch (KvException refusal) when (refusal.Status == (int)HttpStatusCode.MethodNotAllowed)
-        {
-            return null;
-        }
+        return await BucketAsync(message, cancellationToken);
     }
 
     public async Task<ListPage> ListBucketsAsync(string address, string? after, CancellationToken cancellationToken)

@@ -44,8 +44,7 @@ internal interface IKvTransport : IAsyncDisposable
 
     Task<BucketProperties> PutBucketAsync(string address, string bucket, BucketProperties properties, CancellationToken cancellationToken);
 
-    /// <summary>Null if the cluster cannot patch before its upgrade has ended. Nothing is changed then.</summary>
-    Task<BucketProperties?> PatchBucketAsync(string address, string bucket, BucketChange change, CancellationToken cancellationToken);
+    Task<BucketProperties> PatchBucketAsync(string address, string bucket, BucketChange change, CancellationToken cancellationToken);
 
     Task<ListPage> ListBucketsAsync(string address, string? after, CancellationToken cancellationToken);
 
@@ -96,9 +95,6 @@ internal static class KvErrors
 
     /// <summary>The request is not valid, as the cluster would say too.</summary>
     public static KvException Invalid(string reason) => new(400, KvCodes.InvalidArgument, reason) { IsCertainlyUndone = true };
-
-    public static KvException NoTransactions() =>
-        new(KvCodes.NotFound, "The server has no transactions. If it runs an earlier release, upgrade all nodes and front doors first.");
 
     /// <summary>The access key was not taken, or has not the right.</summary>
     public static KvException Refused(bool isKnown, string reason, Exception inner) =>

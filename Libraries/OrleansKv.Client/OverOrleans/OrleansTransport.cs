@@ -110,12 +110,12 @@ internal sealed partial class OrleansTransport(
     public async Task<BucketProperties> PutBucketAsync(string address, string bucket, BucketProperties properties, CancellationToken cancellationToken) =>
         PropertiesOf(await CallAsync<ICoordinatorGrain, BucketResult>(address, grain => grain.PutBucketAsync(bucket, properties, cancellationToken), cancellationToken));
 
-    public async Task<BucketProperties?> PatchBucketAsync(
+    public async Task<BucketProperties> PatchBucketAsync(
         string address, string bucket, BucketChange change, CancellationToken cancellationToken)
     {
         var changed = await CallAsync(
             address, (ICoordinatorGrain grain) => grain.ChangeBucketAsync(bucket, change, cancellationToken), cancellationToken);
-        return changed is null ? null : PropertiesOf(changed.Result);
+        return PropertiesOf(changed.Result);
     }
 
     public async Task<ListPage> ListBucketsAsync(string address, string? after, CancellationToken cancellationToken) =>

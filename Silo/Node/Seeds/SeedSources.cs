@@ -136,7 +136,7 @@ internal sealed class DirectorySeeds : ISeedSource
             SiloStatus.Dead => ProcessState.Stopped,
             _ => ProcessState.Stopping,
         };
-        // The row of a seed has its version as the time. An earlier release keeps one time for all states of a process.
+        // The row of a seed has its version as the time. Other rows keep one time for all states of a process.
         var version = new DateTimeOffset(row.Started).ToUnixTimeMilliseconds() + (row.Role == SeedRole ? 0 : (int)state);
         return new NodeAddress(row.Name, silo.Endpoint.ToString(), silo.Generation, row.ProxyPort, version, state, row.Rival);
     }

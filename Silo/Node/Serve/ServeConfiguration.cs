@@ -20,6 +20,9 @@ internal static class ServeConfiguration
     private static readonly TimeSpan LeastStop = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MostStop = TimeSpan.FromMinutes(10);
 
+    /// <summary>Release 0.3.0 accepted these settings, and ignored them.</summary>
+    private static readonly string[] Removed = ["Coordination:MaxCachedBuckets", "Reaping:MaxConfirmed"];
+
     /// <summary>Reads the section <see cref="Section"/>, and checks every value.</summary>
     /// <exception cref="ArgumentException">A value cannot be used; the message names it, and what it must be. Secrets are in no message.</exception>
     /// <exception cref="InvalidOperationException">A setting is not known, or not of its type; the message names it.</exception>
@@ -46,6 +49,8 @@ internal static class ServeConfiguration
     /// <exception cref="InvalidOperationException">A setting is not known, or not of its type; the message names it.</exception>
     public static ServeSettings Bind(IConfiguration section)
     {
+        if (Array.Find(Removed, name => section[name] is not null) is { } removed)
+            throw new InvalidOperationException($"{Section}:{removed} is no longer a setting. It had no effect, so remove it.");
         // The binder throws when it adds to an immutable array, so it must not see the gossip seeds.
         var seeds = section.GetSection("Gossip:Seeds").GetChildren().Select(static seed => seed.Value ?? "").ToList();
         var others = section.AsEnumerable(makePathsRelative: true)

@@ -160,8 +160,8 @@ internal sealed partial class NodeFormatCheck(
 }
 
 /// <summary>
-/// Removes the reminders that earlier releases kept in Orleans' shared table. Orleans would send their ticks for ever, also to nodes that
-/// have left. The reminders of applications stay.
+/// Removes the reminders that releases before 0.3.0 kept in Orleans' shared table. Orleans would send their ticks for ever, also to nodes
+/// that have left. The reminders of applications stay.
 /// </summary>
 internal sealed class RetiredReminders(IReminderTable table) : IReminderTable
 {

@@ -62,8 +62,7 @@ internal sealed class BackupClient(IReadOnlyList<Door> doors, TimeSpan patience,
     public Task<HistoryReply> FollowAsync(HistoryRequest request, CancellationToken cancellationToken) => CallAsync(
         HttpMethod.Post, $"{Route}/history",
         static body => JsonSerializer.Deserialize(body, BackupApiJson.Default.HistoryReply) ?? throw new JsonException("it is null"),
-        cancellationToken, json: JsonSerializer.SerializeToUtf8Bytes(request, BackupApiJson.Default.HistoryRequest),
-        ifUnknown: new HistoryReply(HistoryStatus.Unsupported, "The front door runs an earlier release."));
+        cancellationToken, json: JsonSerializer.SerializeToUtf8Bytes(request, BackupApiJson.Default.HistoryRequest));
 
     /// <summary>The backup is good even if the cluster cannot record it, so that is only a warning.</summary>
     public async Task CompleteAsync(string cluster, DateTimeOffset began, CancellationToken cancellationToken, bool isAudited = true)
@@ -113,7 +112,7 @@ internal sealed class BackupClient(IReadOnlyList<Door> doors, TimeSpan patience,
 
     private Task<T> CallAsync<T>(
         HttpMethod method, string path, Func<byte[], T> parse, CancellationToken cancellationToken, TimeSpan? longest = null,
-        Guid? pass = null, byte[]? json = null, T? ifUnknown = default)
+        Guid? pass = null, byte[]? json = null)
     {
         var (at, tries) = (0, 0);
         return Patience.RepeatAsync(() => Patience.WithinRateAsync(AttemptAsync, cancellationToken), GoesOn, Retry, cancellationToken);
@@ -130,7 +129,6 @@ internal sealed class BackupClient(IReadOnlyList<Door> doors, TimeSpan patience,
                 var (status, body) = (response.StatusCode, await response.Content.ReadAsByteArrayAsync(cancellationToken));
                 var result = response.IsSuccessStatusCode ? parse(body) : default;
                 _hasAnswered = true;
-                if (status == HttpStatusCode.NotFound && ifUnknown is HistoryReply) return ifUnknown;
                 return response.IsSuccessStatusCode
                     ? result!
                     : throw Patience.Passing(status, PassingReason(doors[at], (int)status, Encoding.UTF8.GetString(body)));

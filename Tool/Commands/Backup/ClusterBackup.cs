@@ -45,9 +45,7 @@ internal sealed class ClusterBackup(BackupClient client, BackupWriter writer, Ti
         }
         catch (NoMomentException exception)
         {
-            // A rolling upgrade must not stop the nightly backup.
-            if (exception.Status != HistoryStatus.Unsupported) DoWithoutMoment(exception);
-            else _notes[$"The linearizable buckets are not of one moment until all nodes are upgraded. {exception.Message}"] = false;
+            DoWithoutMoment(exception);
             changes = null;
         }
 
@@ -72,8 +70,7 @@ internal sealed class ClusterBackup(BackupClient client, BackupWriter writer, Ti
         }
         catch (NoMomentException exception)
         {
-            var advice = exception.Status == HistoryStatus.Unsupported ? " A repository needs all nodes upgraded." : "";
-            throw new CommandException($"No backup was made. {exception.Message}{advice}");
+            throw new CommandException($"No backup was made. {exception.Message}");
         }
 
         return await WriteAsync(source, id, parent, changes, cancellationToken);

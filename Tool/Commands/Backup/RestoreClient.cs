@@ -48,8 +48,7 @@ internal sealed class RestoreClient(Door door, Action<string>? failed = null) : 
         // Such a cluster may store the records that it is only asked to check.
         if ((int?)_cluster["catalog"]?["featureLevel"] is null or FeatureLevel.BeforeCatalog)
             throw new CommandException("The cluster runs at feature level 1. Upgrade it first, or restore with the kv of its release.");
-        answer = await CallAsync(ClusterTime.Route, null, cancellationToken);
-        if (answer.Status != HttpStatusCode.NotFound) Parse(answer, Time.Read);
+        Parse(await CallAsync(ClusterTime.Route, null, cancellationToken), Time.Read);
     }
 
     /// <summary>False if all keys that the nodes count are deleted, expired, the cluster's own records, or ignored.</summary>
@@ -88,16 +87,10 @@ internal sealed class RestoreClient(Door door, Action<string>? failed = null) : 
                 + $"the answer was lost. Check with one of them: {TypedCommand.Name} keys list");
         }
 
-        if (step is RestoreStep.Compare or RestoreStep.Replace && IsOfEarlierRelease(answer))
-            throw new CommandException("A node or front door runs an earlier release, which has no --replace. Upgrade the cluster first.");
         return Parse(answer, static text => JsonSerializer.Deserialize(text, RestoreJson.Default.RestoreReceipt));
     }
 
     public void Dispose() => _http.Dispose();
-
-    /// <summary>A front door of such a release does not know the step. A node behind a newer one cannot read the body.</summary>
-    private static bool IsOfEarlierRelease(Answer answer) => answer.Status == HttpStatusCode.BadRequest
-        && answer.Text is "step must be 'check', 'store' or 'access'." or "The body is not a sequence of whole records.";
 
     private T Parse<T>(Answer answer, Func<string, T?> parse) where T : class
     {

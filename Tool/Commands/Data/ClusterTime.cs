@@ -5,7 +5,7 @@ namespace OrleansKv.Silo.Data;
 /// <summary>The cluster's time, which goes on by this machine's clock. Until a cluster has told it, it is this machine's.</summary>
 internal sealed class ClusterTime
 {
-    /// <summary>Where any access key may read it. Releases before 0.3.0 have no such route.</summary>
+    /// <summary>Where any access key may read it.</summary>
     public const string Route = "v1/redis";
 
     /// <summary>A smaller difference may be the time that the answer took.</summary>

@@ -45,11 +45,8 @@ internal sealed class LocalCoordinators(UpCluster cluster) : ICoordinators
     public ValueTask<BucketResult> GetBucketAsync(string bucket, CancellationToken cancellationToken) =>
         RunAsync(NextPlace(), mayRepeat: true, bucket, static (node, bucket, cancellation) => node.Coordinator.GetBucketAsync(bucket, cancellation), cancellationToken);
 
-    public ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken) => RunAsync(
-        NextPlace(), mayRepeat: false, (bucket, properties), static (node, request, cancellation) => node.Coordinator.PutBucketAsync(request.bucket, request.properties, cancellation), cancellationToken);
-
-    public async ValueTask<ChangedBucket?> ChangeBucketAsync(string bucket, BucketChange change, CancellationToken cancellationToken) =>
-        await RunAsync(
+    public ValueTask<ChangedBucket> ChangeBucketAsync(string bucket, BucketChange change, CancellationToken cancellationToken) =>
+        RunAsync(
             NextPlace(), mayRepeat: false, BucketChangeRequest.Of(change),
             (node, request, cancellation) => node.Grains.GetGrain<IBucketGrain>(0).ChangeAsync(bucket, request, cancellation),
             cancellationToken);

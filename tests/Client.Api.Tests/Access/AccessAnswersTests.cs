@@ -78,7 +78,7 @@ public sealed class AccessAnswersTests
     internal static AccessAnswers AnswersOf(FakeCluster cluster, TimeProvider time)
     {
         var grains = new ClusterGrains(FakeGrainFactory.For((_, _) => cluster), new Lanes(1, TimeSpan.Zero, time));
-        return new AccessAnswers(new OwnCoordinator(grains), grains, time);
+        return new AccessAnswers(new OwnCoordinator(grains), time);
     }
 
     private async Task<AccessState> StateAsync() => (await _answers.FindAsync(null, CancellationToken.None)).State;

@@ -33,12 +33,9 @@ public sealed class BucketPatchTests : ApiTest
         Assert.Equal(patch.Headers.ETag, (await Client.GetAsync(Url)).Headers.ETag);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_put_says_what_it_reset_and_its_answer_can_be_put_again(bool isEarlierRelease)
+    [Fact]
+    public async Task A_put_says_what_it_reset_and_its_answer_can_be_put_again()
     {
-        Cluster.LacksBucketGrain = isEarlierRelease;
         await ChangeAsync("PUT", Own);
         var answer = await JsonAsync(await ChangeAsync("PUT", """{"ttl":"2h","r":1}"""));
         Assert.Equal("""["n","w","conflict","consistency","changes","quota"]""", answer.GetProperty("reset").GetRawText());
@@ -65,16 +62,6 @@ public sealed class BucketPatchTests : ApiTest
             Assert.Equal(HttpStatusCode.PreconditionFailed, (await ChangeAsync(method, "{}", ("If-Match", wrong))).StatusCode);
         foreach (var right in new[] { tag, $"{old}, {tag}", "*" })
             Assert.Equal(HttpStatusCode.OK, (await ChangeAsync(method, Own, ("If-Match", right))).StatusCode);
-    }
-
-    [Fact]
-    public async Task A_node_of_an_earlier_release_gets_no_patch_and_no_condition()
-    {
-        Cluster.LacksBucketGrain = true;
-        var tag = (await ChangeAsync("PUT", Own)).Headers.ETag!.Tag;
-        Assert.Equal(HttpStatusCode.MethodNotAllowed, (await ChangeAsync("PATCH", """{"n":1}""")).StatusCode);
-        Assert.Equal(HttpStatusCode.BadRequest, (await ChangeAsync("PUT", "{}", ("If-Match", tag))).StatusCode);
-        Assert.Equal(Own, await Client.GetStringAsync(Url));
     }
 
     [Fact]

@@ -56,11 +56,4 @@ public sealed class ConditionTests : ApiTest
         Cluster.DrainReply = new(Enum.Parse<DrainStatus>(outcome), "The reason.");
         Assert.Equal("The reason.", await ProblemAsync(await SendAsync(HttpMethod.Post, Drain), status, code));
     }
-
-    [Fact]
-    public async Task A_gateway_of_a_release_without_drains_is_a_refusal()
-    {
-        Cluster.Fault = _ => throw new TypeLoadException("Unable to resolve type alias kv.IDrainGrain.");
-        Assert.Contains("Upgrade", await ProblemAsync(await SendAsync(HttpMethod.Post, Drain), HttpStatusCode.Conflict, "drain-refused"));
-    }
 }

@@ -114,7 +114,7 @@ public sealed partial class FakeCluster : ICoordinatorGrain, IClusterGrain
     {
         if (await CheckAsync(bucket, new ObjectKey(bucket, "k"), null, null, cancellationToken) is { } error)
             return new BucketResult(error, null);
-        return new BucketResult(null, _buckets.GetValueOrDefault(bucket, Defaults)) { HasBucketGrain = !LacksBucketGrain };
+        return new BucketResult(null, _buckets.GetValueOrDefault(bucket, Defaults));
     }
 
     public async ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken)

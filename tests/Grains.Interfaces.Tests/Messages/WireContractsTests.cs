@@ -7,8 +7,30 @@ public sealed class WireContractsTests
 {
     private const string Renew = "KV_WRITE_BASELINE";
 
-    /// <summary>The last release sends these only for earlier ones, and never reads them.</summary>
-    private static readonly string[] Retired = ["class kv.NodeIntroduction: '10 KnowsConsensus: Boolean' is gone"];
+    /// <summary>Release 0.3.0 has these only for earlier ones: it never calls or reads them. No number or alias is used again.</summary>
+    private static readonly string[] Retired =
+    [
+        "class kv.NodeIntroduction: '10 KnowsConsensus: Boolean' is gone",
+        "class kv.BucketReservation is gone",
+        "class kv.EndedKey is gone",
+        "class kv.EndedKeysReply is gone",
+        "class kv.HeldKeysReply is gone",
+        "class kv.KnownBuckets is gone",
+        "struct kv.HeldKey is gone",
+        "interface kv.IHintGrain is gone",
+        "interface kv.IReplicaReapGrain is gone",
+        "interface kv.IKeyRangeGrain: 'CompareBatch(kv.CallBatch): kv.CallBatch' is gone",
+        "interface kv.IKeyRangeGrain: 'MergeBatch(kv.CallBatch): kv.CallBatch' is gone",
+        "interface kv.IReplicaHandOverGrain: 'ListForeign(Int64, Int32, ImmutableArray<String>, Boolean): kv.ForeignKeysReply' is gone",
+        "interface kv.IRingGrain: 'AccessChanged(ImmutableArray<kv.AccessKey>)' is gone",
+        "interface kv.IRingGrain: 'BucketChanged(String, kv.BucketProperties, kv.HybridTimestamp)' is gone",
+        "interface kv.IRingGrain: 'FindBucket(String): kv.KnownBuckets' is gone",
+        "interface kv.IRingGrain: 'HasKeys(String): Boolean' is gone",
+        "interface kv.IRingGrain: 'Knows(kv.BucketProperties): Boolean' is gone",
+        "interface kv.IRingGrain: 'ListBuckets(): kv.KnownBuckets' is gone",
+        "interface kv.IRingGrain: 'ReleaseBucket(kv.BucketReservation)' is gone",
+        "interface kv.IRingGrain: 'ReserveBucket(kv.BucketReservation): Boolean' is gone",
+    ];
 
     /// <summary>The releases, each by its commit, whose nodes work together with those of this one.</summary>
     public static TheoryData<string> Releases =>

@@ -72,8 +72,6 @@ public sealed class ClientAccessTests : IAsyncLifetime
         var table = NeedTable.Read("## Grain calls");
         var methods = typeof(IAccessGrain).Assembly.GetTypes()
             .Where(static type => type.IsInterface && type.IsAssignableTo(typeof(IGrain)))
-            // Of some there are no grains any more: earlier releases call them.
-            .Where(static type => typeof(RingGrain).Assembly.GetTypes().Any(grain => grain.IsClass && grain.IsAssignableTo(type)))
             .SelectMany(static type => type.GetMethods())
             // It has no answer, and so nothing that could be refused.
             .Where(static method => method.GetCustomAttribute<OneWayAttribute>() is null).ToList();

@@ -122,7 +122,7 @@ public sealed class BucketTests(ObjectTests.FiveNodes nodes) : IClassFixture<Obj
 
     private async Task<BucketResult> ChangeAsync(int node, string bucket, BucketChange change) =>
         (await Kv.ServiceOf<IGrainFactory>($"Silo_{node}").GetGrain<ICoordinatorGrain>(0)
-            .ChangeBucketAsync(bucket, change, default))!.Result;
+            .ChangeBucketAsync(bucket, change, default)).Result;
 
     private Task<BucketResult> PutAsync(string bucket, BucketProperties properties) =>
         Kv.Coordinator.PutBucketAsync(bucket, properties, CancellationToken.None).AsTask();

@@ -137,5 +137,5 @@ public sealed class SmallClusterTests
 
     private static async Task<BucketResult> PutAsync(
         KvTestCluster kv, string bucket, BucketProperties values, BucketFields given = BucketFields.All) =>
-        (await kv.Coordinator.ChangeBucketAsync(bucket, new(values, given) { Replaces = true }, default))!.Result;
+        (await kv.Coordinator.ChangeBucketAsync(bucket, new(values, given) { Replaces = true }, default)).Result;
 }

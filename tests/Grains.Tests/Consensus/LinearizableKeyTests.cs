@@ -4,6 +4,7 @@ using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Reaping;
 using OrleansKv.Replicas;
+using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Consensus;
@@ -110,8 +111,7 @@ public sealed partial class LinearizableKeyTests(LinearizableCluster cluster) : 
             async () => await _kv.ValuesAsync(missing) is [] && Interlocked.Exchange(ref queries, 0) == 0, "a read needs no query");
 
         cluster.Refuses = null;
-        var reaper = cluster.ReplicaOf<IReplicaReapGrain>(homes[0], key);
-        await reaper.ReapAsync(1, (await reaper.ListEndedAsync(1, DateTimeOffset.MaxValue, 100)).Keys);
+        if (reapsAfterScan) await ReapAsync(homes[0], key);
         Assert.Null(await cluster.HeldAsync(homes[0], key));
         Assert.Equal(KvErrorCode.PreconditionFailed, (await _kv.PutAsync(key, "new", precondition: Absent)).Error?.Code);
     }
@@ -173,8 +173,7 @@ public sealed partial class LinearizableKeyTests(LinearizableCluster cluster) : 
         var deleted = (await _kv.DeleteAsync(key)).Revision;
         await cluster.UntilAllHoldAsync(key, deleted);
         Assert.Equal(1, (await exchange.RepairAsync([copy])).Stored);
-        foreach (var reaper in homes.Select(node => cluster.ReplicaOf<IReplicaReapGrain>(node, key)))
-            await reaper.ReapAsync(1, (await reaper.ListEndedAsync(1, DateTimeOffset.MaxValue, 100)).Keys);
+        foreach (var node in homes) await ReapAsync(node, key);
 
         var proposal = RegisterRecords.ProposalOf(old)!;
         var accept = new ConsensusRequest(ConsensusStep.Accept, LinearizableCluster.RangeOf(key), 1, 3, key, proposal.Ballot);
@@ -194,6 +193,14 @@ public sealed partial class LinearizableKeyTests(LinearizableCluster cluster) : 
 
         Assert.Equal(first + 1, (await _kv.PutAsync(key, "two")).Revision);
         Assert.Equal(first + 2, (await _kv.PutAsync(key, "three")).Revision);
+    }
+
+    private async Task ReapAsync(string node, ObjectKey key)
+    {
+        var (reaper, set) = (cluster.ReplicaOf<IReapPageGrain>(node, key), (await cluster.HeldAsync(node, key))!);
+        var held = new KeyDigest(KeyHash.Of(key), RecordCodec.DigestOf(LinearizableCluster.RangeOf(key), key, set));
+        var lookups = (await reaper.ConfirmAsync(1, [held])).Lookups;
+        Assert.Single(await reaper.RemoveAsync(new PageRemoval(1, key.Bucket, [held], RegisterRecords.ProposalOf(set)!.Ballot, lookups)));
     }
 
     private async Task AcceptHalfAsync(ObjectKey key, string proposer)

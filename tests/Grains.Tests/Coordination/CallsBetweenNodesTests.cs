@@ -3,9 +3,7 @@ using OrleansKv.Cluster;
 using OrleansKv.Configuration;
 using OrleansKv.Hosting;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
 
@@ -15,7 +13,6 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
     private const string Entry = "Silo_0";
     private const string Other = "Silo_1";
     private const string Merge = nameof(IKeyRangeGrain.MergeAsync);
-    private const byte Alone = IKeyRangeGrain.SendAlone;
     private static readonly ObjectKey[] Keys = [.. Enumerable.Range(0, 20).Select(static i => new ObjectKey("b", $"key-{i}"))];
 
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("calls-");
@@ -71,31 +68,6 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
             },
             "links are used");
     }
-
-    [Fact]
-    public async Task Each_call_of_an_earlier_releases_batch_is_answered_by_the_replica_of_its_own_range()
-    {
-        var (first, set) = (ReplicaOf(Keys[0]), FakeReplicas.Minted("elsewhere", 1, "v"));
-        // Every other one goes by a ring that is too old.
-        var merges = Keys.SelectMany((key, i) => ReleasedBatches.Merge(RangeOf(key), new(key, set, ConflictPolicy.Siblings, i % 2)));
-        Assert.Equal(
-            Keys.Select(static (_, i) => (byte)(i % 2 == 1 ? WriteStatus.Stored : WriteStatus.StaleRing)),
-            (await first.MergeBatchAsync(new CallBatch([.. merges]))).Value.ToArray());
-        for (var i = 0; i < Keys.Length; i++)
-            Assert.Equal(i % 2 == 1 ? ReadStatus.Found : ReadStatus.Missing, (await ReplicaOf(Keys[i]).ReadAsync(Keys[i], 1)).Status);
-
-        var (range, digest) = (RangeOf(Keys[1]), RecordCodec.DigestOf(RangeOf(Keys[1]), Keys[1], set));
-        var answers = await first.CompareBatchAsync(new CallBatch(
-        [
-            .. ReleasedBatches.Head(range, 1, digest ^ 2, Keys[1]), .. ReleasedBatches.Head(range, 1, digest, Keys[1]),
-            .. ReleasedBatches.Head(range, 0, digest, Keys[1]), .. ReleasedBatches.Head(range, 1, digest, Keys[2]),
-        ]));
-        Assert.Equal([Alone, (byte)ReadStatus.Same, Alone, Alone], answers.Value.ToArray());
-    }
-
-    private int RangeOf(ObjectKey key) => KeySpace.RangeOf(key.Bucket, key.Key, _kv.Service<CurrentRing>().Snapshot.KeyRanges);
-
-    private IKeyRangeGrain ReplicaOf(ObjectKey key) => _kv.Grains.GetGrain<IKeyRangeGrain>($"{RangeOf(key)}@{Other}");
 
     private Task TakesAsync(int calls, Func<Task> request, string what)
     {

@@ -15,10 +15,6 @@ internal sealed class FakeReplica(string node) : IKeyRangeGrain
 
     public List<Call<MergeCommand, WriteStatus>> Merges { get; } = [];
 
-    public ValueTask<CallBatch> MergeBatchAsync(CallBatch batch) => throw new NotSupportedException();
-
-    public ValueTask<CallBatch> CompareBatchAsync(CallBatch batch) => throw new NotSupportedException();
-
     public ValueTask<WriteReply> WriteAsync(WriteCommand command) => Add(Writes, command);
 
     public ValueTask<WriteReply> ApplyAsync(WriteCommand command) => Add(Writes, command);

@@ -3,7 +3,6 @@ using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Listing;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Versioning;
 
@@ -156,10 +155,10 @@ public sealed class DifficultValueTests(DifficultValueTests.SmallLimits nodes) :
     public async Task A_node_that_fails_operations_is_passed_over()
     {
         var key = await KeyAsync("upgraded", DataType.Counter);
-        nodes.Earlier = (await Kv.HomesAsync(key))[0];
+        nodes.Failing = (await Kv.HomesAsync(key))[0];
         var counted = await Data.UpdateAsync(new DataUpdate(key, DataOperation.Increment(5), WithValue: true), CancellationToken.None);
         Assert.Equal(5, counted.Value?.Number);
-        nodes.Earlier = null;
+        nodes.Failing = null;
         Assert.Equal(["5"], await Kv.ValuesAsync(key));
     }
 
@@ -216,8 +215,8 @@ public sealed class DifficultValueTests(DifficultValueTests.SmallLimits nodes) :
 
         internal KvTestCluster Kv { get; private set; } = null!;
 
-        /// <summary>A node that does not know the calls that came with data types; null: all do.</summary>
-        internal string? Earlier { get; set; }
+        /// <summary>A node that fails every operation; null: none does.</summary>
+        internal string? Failing { get; set; }
 
         public async Task InitializeAsync() => Kv = await KvTestCluster.StartAsync(
             3,
@@ -229,8 +228,8 @@ public sealed class DifficultValueTests(DifficultValueTests.SmallLimits nodes) :
                 return store;
             },
             configureSilo: (node, silo) => silo.AddIncomingGrainCallFilter(call =>
-                node == Earlier && call.InterfaceMethod.Name is (nameof(IKeyRangeGrain.ApplyAsync) or nameof(IRingGrain.KnowsAsync))
-                    ? throw new NotSupportedException("The call is not known.")
+                node == Failing && call.InterfaceMethod.Name is nameof(IKeyRangeGrain.ApplyAsync)
+                    ? throw new NotSupportedException("The operation fails.")
                     : call.Invoke()),
             pausesAntiEntropy: true);
 

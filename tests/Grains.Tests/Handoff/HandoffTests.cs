@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using OrleansKv.Catalog;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
@@ -38,7 +39,8 @@ public sealed class HandoffTests : IAsyncLifetime
             },
             node => _stores.GetOrAdd(node, static name => new FaultyNodeStore(new Actor(name, 1))));
         _kv.EntersByFirstNode = true;
-        await Eventually.TrueAsync(async () => (await _kv.Grains.GetGrain<IRingGrain>("Silo_0").ListBucketsAsync()).IsAll, "a new node has asked the others for their buckets");
+        await Eventually.TrueAsync(
+            () => Task.FromResult(_kv.ServiceOf<NodeCatalog>("Silo_0").State.Version > 0), "the first node has the catalog");
     }
 
     public async Task DisposeAsync() => await _kv.DisposeAsync();
@@ -133,7 +135,7 @@ public sealed class HandoffTests : IAsyncLifetime
         async Task AllAsync(Func<string, bool> up, BucketProperties expected)
         {
             foreach (var member in (await _kv.Cluster.GetClusterAsync()).Nodes.Where(node => up(node.Node)))
-                Assert.Equal(expected, (await _kv.Grains.GetGrain<IRingGrain>(member.Node).FindBucketAsync("last")).Buckets.Single().Properties);
+                Assert.Equal(expected, _kv.ServiceOf<NodeCatalog>(member.Node).FindWritten("last")?.Properties);
         }
     }
 

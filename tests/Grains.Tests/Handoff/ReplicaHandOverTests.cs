@@ -3,6 +3,7 @@ using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Handoff;
@@ -65,7 +66,7 @@ public sealed class ReplicaHandOverTests : IAsyncLifetime
         await MergeAsync(1);
         var all = await ListAsync();
         Assert.Equal((1, 0, 0), (all.Keys.Length, all.Waiting, all.Busy));
-        var waiting = await HandOver.ListForeignAsync(1, BucketRules.MaxN, ["Silo_0"], getHints: false);
+        var waiting = await ListAsync(away: "Silo_0");
         Assert.Equal((0, 1, 0), (waiting.Keys.Length, waiting.Waiting, waiting.Busy));
 
         // Written by a coordinator that could not reach another node.
@@ -96,14 +97,16 @@ public sealed class ReplicaHandOverTests : IAsyncLifetime
             [],
             [new FormerMember(dead, null, WasRemoved: true, first.Version + 1)]));
 
-        var reply = await HandOver.ListForeignAsync(first.Version + 1, BucketRules.MaxN, away: [], getHints: false);
+        var reply = await ListAsync(first.Version + 1);
         Assert.Equal((ExchangeStatus.Ok, going, 0, busy), (reply.Status, reply.Keys.Length, reply.Waiting, reply.Busy));
 
         HashRing RingOf(params string[] nodes) => new(nodes.Select(static node => new RingMember(node)), first.Ring.Parameters);
         static RingMembership MembershipOf(long id, params string[] nodes) => new(id, [.. nodes.Order(StringComparer.Ordinal).Select(static node => new RingVersionMember(node, 1, RingMember.DefaultZone))]);
     }
 
-    private ValueTask<ForeignKeysReply> ListAsync() => HandOver.ListForeignAsync(1, BucketRules.MaxN, away: [], getHints: false);
+    private ValueTask<ForeignKeysReply> ListAsync(long ringVersion = 1, params string[] away) =>
+        Replica.AsReference<IReplicaTransferGrain>()
+            .ListForeignPageAsync(ringVersion, BucketRules.MaxN, [.. away], getHints: false, firstLeaf: 0, maxKeys: int.MaxValue);
 
     private async Task<Dot> WriteAsync(ObjectKey key)
     {

@@ -1,6 +1,7 @@
 using OrleansKv.Catalog;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Upgrade;
 
 namespace OrleansKv.Identity;
 

@@ -1,6 +1,7 @@
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Handoff;
+using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
@@ -48,7 +49,8 @@ public sealed class RingVersionTests : IAsyncLifetime
     {
         Assert.Equal(WriteStatus.Stored, (await Replica.WriteAsync(Write(2))).Status);
         var replica = Replica.AsReference<IReplicaHandOverGrain>();
-        var keys = (await replica.ListForeignAsync(2, BucketRules.MaxN, away: [], getHints: false)).Keys;
+        var keys = (await Replica.AsReference<IReplicaTransferGrain>()
+            .ListForeignPageAsync(2, BucketRules.MaxN, away: [], getHints: false, firstLeaf: 0, maxKeys: int.MaxValue)).Keys;
         Assert.Equal(after == ReadStatus.Missing ? 1 : 0, await replica.DropAsync(ringVersion, keys));
         Assert.Equal(after, (await Replica.ReadAsync(Key, 2)).Status);
     }

@@ -87,7 +87,7 @@ internal sealed class FakeTransport(params string[] endpoints) : IKvTransport
     public Task<KvPage<KvBucketUsage>> ListUsageAsync(string address, string? after, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
-    public Task<BucketProperties?> PatchBucketAsync(
+    public Task<BucketProperties> PatchBucketAsync(
         string address, string bucket, BucketChange change, CancellationToken cancellationToken) => throw new NotSupportedException();
 
     public async Task<ListPage> ListBucketsAsync(string address, string? after, CancellationToken cancellationToken)

@@ -213,24 +213,9 @@ public sealed partial class ReplaceOnOneNodeTests(ReplaceNode node) : IClassFixt
         Assert.Contains(Entry, await KvAsync(Up, "audit"));
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task An_earlier_release_refuses_and_does_not_merge_instead(bool isFrontDoor)
+    [Fact]
+    public async Task The_body_of_a_replacement_is_refused_by_the_step_that_merges()
     {
-        await Up.SucceedAsync("PUT early/keys/k", "1");
-        var file = await node.BackUpAsync();
-        await KvAsync(Up, "empty early --yes");
-        // The front door of release d18e6e84 answers so. Its node takes every step that it does not know for 'store'.
-        node.Interfere = (context, next) =>
-        {
-            context.Request.QueryString = new("?step=store");
-            return isFrontDoor
-                ? Results.Problem("step must be 'check', 'store' or 'access'.", statusCode: 400).ExecuteAsync(context)
-                : next(context);
-        };
-        Assert.Contains("runs an earlier release", await KvAsync(Up, $"restore {file} --bucket early --replace --yes", 1));
-        node.Interfere = null;
         Assert.Equal(400, await PostAsync("store", RequestOf("early", "plain", "early", "k")));
         Assert.Equal(["404"], await ReadAsync(Up, "early", "k"));
     }

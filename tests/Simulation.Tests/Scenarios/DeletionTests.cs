@@ -60,7 +60,7 @@ public sealed class DeletionTests
         node.Kill();
         kv.Run(node.StartAsync);
         kv.Pass(1);
-        Assert.False(kv.At(2, static at => at.Service<IGrainFactory>().GetGrain<IRingGrain>(at.Name).HasKeysAsync("b")));
+        Assert.False(kv.At(2, static at => at.Service<IGrainFactory>().GetGrain<ICatalogGrain>(at.Name).HasKeysAsync("b", 0, at.Name)));
     });
 
     [Theory]

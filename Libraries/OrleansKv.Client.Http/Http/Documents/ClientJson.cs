@@ -33,9 +33,7 @@ internal sealed record ProblemDocument(
 /// <summary>A replica's part in an error.</summary>
 internal sealed record ReplicaDocument(string Node, string Status, string? Detail);
 
-/// <summary>
-/// A bucket's properties. The type is left out where there is none: nodes of an earlier release refuse what they do not know.
-/// </summary>
+/// <summary>A bucket's properties. The type is left out where there is none.</summary>
 internal sealed record BucketDocument(
     [property: JsonRequired] int N, [property: JsonRequired] JsonElement R, [property: JsonRequired] JsonElement W,
     [property: JsonRequired] string Conflict, [property: JsonRequired] string Consistency, string? Ttl,

@@ -20,7 +20,7 @@ internal static class UsageList
             await console.SayAsync("kv: no replica could count some key ranges, so the buckets may hold more.");
     }
 
-    /// <summary>False if the cluster cannot count. A node of an earlier release can still list the names.</summary>
+    /// <summary>False if the cluster cannot count.</summary>
     public static async Task<bool> TryShowAsync(DataConsole console, IKvClient client, CancellationToken cancellationToken)
     {
         try
@@ -28,9 +28,9 @@ internal static class UsageList
             await ShowAsync(console, client, bucket: null, isJson: false, cancellationToken);
             return true;
         }
-        catch (KvException exception) when (exception.Code is KvCodes.InvalidArgument or KvCodes.QuorumNotMet)
+        catch (KvException exception) when (exception.Code is KvCodes.QuorumNotMet)
         {
-            await console.SayAsync("kv: the sizes are not known: nodes are down, or run an earlier release.");
+            await console.SayAsync("kv: the sizes are not known: nodes are down.");
             return false;
         }
     }

@@ -98,14 +98,7 @@ internal sealed class Importer(
     private async Task AskTimeAsync(CancellationToken cancellationToken)
     {
         _hasAskedTime = true;
-        try
-        {
-            keys.Time.Set((await redis.DescribeAsync(waits: true, cancellationToken)).Now);
-        }
-        catch (KvException failure) when (failure.Code == KvCodes.NotFound)
-        {
-            // A release before 0.3.0 does not tell.
-        }
+        keys.Time.Set((await redis.DescribeAsync(waits: true, cancellationToken)).Now);
     }
 
     private async Task WorkAsync(ChannelReader<FileRow> lane, CancellationTokenSource stop, CancellationToken cancellationToken)

@@ -76,8 +76,6 @@ internal sealed class RedisTarget(HttpClient http, bool keepsExisting)
         try
         {
             using var response = await http.SendAsync(request, token);
-            if (response.StatusCode == HttpStatusCode.NotFound)
-                throw new KvException(KvCodes.NotFound, "The cluster runs a release that cannot import from Redis. Upgrade it first.");
             if (!response.IsSuccessStatusCode) throw await HttpErrors.ReadAsync(response, 0, token);
             return await response.Content.ReadFromJsonAsync(type, token) ?? throw new JsonException("the answer is null.");
         }

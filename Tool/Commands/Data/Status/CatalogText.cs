@@ -9,7 +9,7 @@ internal static class CatalogText
 {
     private const int MostNames = 5;
 
-    /// <summary>No lines if the answering node runs a release without the catalog.</summary>
+    /// <summary>No lines if the answering node runs a release before 0.3.0 that has no catalog.</summary>
     public static IEnumerable<string> LinesOf(ClusterState cluster)
     {
         if (cluster.Catalog is not { } catalog) yield break;

@@ -7,7 +7,7 @@ namespace OrleansKv.Silo.Data.Status;
 /// <summary>What <c>kv status</c> needs of the cluster that the API shows.</summary>
 internal sealed record ClusterState(string Name, string AnsweredBy, string Version, int KeyRanges, ClusterSummary Summary)
 {
-    /// <summary>Null from a release without the catalog.</summary>
+    /// <summary>Null from a release before 0.3.0 that has no catalog.</summary>
     public CatalogDocument? Catalog { get; init; }
 
     /// <summary>The buckets whose N is below the default; null if there are none.</summary>
@@ -50,7 +50,7 @@ internal sealed record NodeState(string Node, string Zone, string Role, string S
     /// <summary>Its comparisons with other replicas; null when it did not answer.</summary>
     public NodeRepair? AntiEntropy { get; init; }
 
-    /// <summary>Null when it did not answer, or runs an earlier release.</summary>
+    /// <summary>Null when it did not answer.</summary>
     public Scrub.ScrubStatus? Scrub { get; init; }
 
     /// <summary>The Redis commands that it has refused; null if there are none.</summary>
@@ -68,7 +68,7 @@ internal sealed record NodeState(string Node, string Zone, string Role, string S
     /// <summary>What each node believes of it.</summary>
     public Dictionary<string, string>? SeenBy { get; init; }
 
-    /// <summary>Null when it did not answer, or runs an earlier release.</summary>
+    /// <summary>Null when it did not answer.</summary>
     public TransferStatus? Transfer { get; init; }
 
     /// <summary>How far its clock is ahead of the cluster time; null if that is not known.</summary>

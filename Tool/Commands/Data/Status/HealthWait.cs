@@ -5,7 +5,7 @@ namespace OrleansKv.Silo.Data.Status;
 
 /// <summary>
 /// <c>kv status --wait-healthy</c>. A replica can miss a write without anybody knowing. So it is not enough that nodes report no trouble:
-/// all replicas must also have been compared since the trouble ended. Nodes of earlier releases can show that too.
+/// all replicas must also have been compared since the trouble ended.
 /// </summary>
 internal sealed class HealthWait
 {

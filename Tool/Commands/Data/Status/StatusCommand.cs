@@ -108,7 +108,7 @@ internal static class StatusCommand
         return (paths.Zip(answers).ToDictionary(), await links);
     }
 
-    /// <summary>Null from an earlier release. A newer front door answers 503 for such nodes.</summary>
+    /// <summary>Null if the cluster does not tell. The rest of the status is shown all the same.</summary>
     private static async Task<JsonNode?> FindLinksAsync(HttpClient http, CancellationToken cancellationToken)
     {
         using var response = await http.GetAsync(new Uri(ReplicateCommand.Links, UriKind.Relative), cancellationToken);

@@ -26,7 +26,6 @@ public sealed class LogStoreCheckTests
         Assert.InRange(report.Records["set"], Keys, 2 * Keys);
         Assert.InRange(report.Records["removed"], report.Recovery.Segments, 2 * report.Recovery.Segments);
         Assert.Equal(2, report.Records["closed"]);
-        Assert.Empty(report.Snapshots);
         Assert.Same(before.Index.Flushed, directory.Index.Flushed);
         Assert.Equal(before.Names, directory.Names);
         Assert.All(before.Names, name => Assert.Equal(before[name], directory[name]));

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
 
@@ -11,10 +12,10 @@ namespace OrleansKv.AntiEntropy;
 internal sealed class MerkleTree
 {
     /// <summary>The number of leaves.</summary>
-    public const int Leaves = 1 << RangeKeys.LeafBits;
+    public const int Leaves = MerkleLevels.Leaves;
 
     /// <summary>The level of the leaves; the root's is 0.</summary>
-    public const int LeafLevel = 3;
+    public const int LeafLevel = MerkleLevels.LeafLevel;
 
     private readonly Dictionary<ulong, Entry>?[] _leaves = new Dictionary<ulong, Entry>[Leaves];
     private readonly Dictionary<string, int> _counts = new(StringComparer.Ordinal);
@@ -94,15 +95,11 @@ internal sealed class MerkleTree
         return (listed, [.. keys]);
     }
 
-    /// <summary>The keys of buckets of so many home replicas at most. Costs a walk over all keys.</summary>
-    public ImmutableArray<KeyDigest> ListNarrow(int replicas) =>
-        [.. Enumerable.Range(0, Leaves).SelectMany(leaf => KeysOf(leaf, 1, replicas))];
-
     private MerkleLevels LevelsOf(int sharedBy) => new(leaf =>
         KeysOf(leaf, Math.Max(1, sharedBy)).Aggregate(0UL, static (sum, key) => unchecked(sum + BucketTotals.TermOf(key.Key, key.Digest))));
 
-    private IEnumerable<KeyDigest> KeysOf(int leaf, int leastN, int mostN = int.MaxValue) => _leaves[leaf]
-        ?.Where(each => ReplicasOf(each.Value.Bucket) is var n && n >= leastN && n <= mostN)
+    private IEnumerable<KeyDigest> KeysOf(int leaf, int leastN) => _leaves[leaf]
+        ?.Where(each => ReplicasOf(each.Value.Bucket) >= leastN)
         .Select(static each => new KeyDigest(each.Key, each.Value.Digest)) ?? [];
 
     private readonly record struct Entry(uint Digest, string Bucket);

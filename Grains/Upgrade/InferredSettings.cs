@@ -1,15 +1,16 @@
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Identity;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
 using static System.FormattableString;
 
-namespace OrleansKv.Identity;
+namespace OrleansKv.Upgrade;
 
-/// <summary>Earlier releases recorded no settings. Their rings and the places of their keys show most of them.</summary>
+/// <summary>Releases before 0.3.0 recorded no settings. Their rings and the places of their keys show most of them.</summary>
 internal sealed class InferredSettings(
     INodeStore store, NodeStates states, RingJournal journal, CurrentRing ring, NodeCatalog catalog, CoordinationOptions options,
     ILocalSiloDetails silo)
