@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
 using OrleansKv.Access;
-using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Coordinators;
-using OrleansKv.Coordination;
 using OrleansKv.Time;
 
 namespace OrleansKv.Client.Api.Access;

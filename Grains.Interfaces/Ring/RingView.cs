@@ -1,8 +1,5 @@
 using System.Text.Json.Serialization;
-using OrleansKv.Access;
-using OrleansKv.Coordination;
 using OrleansKv.Membership;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Ring;
 

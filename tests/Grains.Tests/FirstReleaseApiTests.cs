@@ -39,7 +39,7 @@ public sealed class FirstReleaseApiTests
     public void A_report_on_a_store_has_the_findings_of_its_recovery()
     {
         var recovery = new LogStoreRecovery(1, 0, 0, 0, DamagedKeys: 2, 0, 0, TornBytes: 3, DamagedHeaders: 4, 0, true, false, true, true);
-        var report = new LogStoreReport("n1", 1, recovery, null!, 0, 0, 0, 0, [], []);
+        var report = new LogStoreReport("n1", 1, recovery, null!, 0, 0, 0, 0, []);
 
         Assert.Equal((1, 2L, 3L, 4), (report.Segments, report.DamagedKeys, report.TornBytes, report.DamagedHeaders));
         Assert.Equal((true, false), (report.IsCutShort, report.WasClosed));

@@ -392,7 +392,8 @@ public sealed partial class GatewayCoordinatorsTests
                 cancellationToken)).Error,
             "get-bucket" => (await _gateways.GetBucketAsync("b", cancellationToken)).Error,
             "question" => (await _gateways.AskAsync((ICoordinatorGrain coordinator, CancellationToken cancellation) => coordinator.GetBucketAsync("b", cancellation), cancellationToken)).Error,
-            "put-bucket" => (await _gateways.PutBucketAsync("b", FakeCluster.Defaults, cancellationToken)).Error,
+            "put-bucket" => (await _gateways.ChangeBucketAsync(
+                "b", new(FakeCluster.Defaults, BucketFields.All) { Replaces = true }, cancellationToken)).Result.Error,
             _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, null),
         };
     }

@@ -21,6 +21,8 @@ public sealed class AddressPathTests
         var plans = JsonSerializer.Serialize(new PlanList(7, []), PlanJson.Default.PlanList);
         proxy.MapGet("/kv/v1/cluster", static () => TypedResults.Text("""{"catalog":{"featureLevel":2}}"""));
         proxy.MapGet("/kv/v1/cluster/plans", () => TypedResults.Text(plans));
+        proxy.MapGet("/kv/v1/redis", static () => TypedResults.Text(
+            """{"bucketPrefix":"","databases":0,"maxValueBytes":0,"now":0}"""));
         await proxy.StartAsync();
 
         var door = new Door(new Uri($"{proxy.Urls.First()}/kv"));
