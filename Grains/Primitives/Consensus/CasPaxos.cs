@@ -1,5 +1,4 @@
 using System.Numerics;
-using OrleansKv.Coordination;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Consensus;
@@ -63,8 +62,6 @@ internal sealed class Quorums
 
     public bool IsQuorum(int set) => (set & Own) != 0 && HasMajority(set, _homes) && HasMajority(set, _otherHomes);
 
-    /// <summary>A list shorter than N keeps the majority of N where it can: that meets the quorums of the longer list before it.</summary>
     private static bool HasMajority(int set, (int Set, int N) list) =>
-        BitOperations.PopCount((uint)(set & list.Set))
-            >= Math.Min(QuorumArithmetic.Majority(list.N), BitOperations.PopCount((uint)list.Set));
+        BitOperations.PopCount((uint)(set & list.Set)) >= Learner.QuorumOf(list.N, BitOperations.PopCount((uint)list.Set));
 }

@@ -222,7 +222,8 @@ internal sealed class BackupPages(
 
         // While the range moves, a write needs the majority of the other replicas too.
         bool IsSure(ObjectKey key, int holders) => Redundancy.Of(buckets.PropertiesOf(key.Bucket)) is var voters
-            && ((holders >= coverage.MajorityOf(voters) && !(moves && cursor.Keys is not null)) || coverage.HasGap(voters, damage[key]));
+            && (Learner.IsChosen(holders, coverage.MajorityOf(voters), moves && cursor.Keys is not null)
+                || coverage.HasGap(voters, damage[key]));
     }
 
     /// <summary>The records of a page, with their intents, and what the page covers.</summary>

@@ -6,7 +6,7 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.Backup;
 
-/// <summary>A key's merged record in a page. A register is sure if a majority of its replicas has it.</summary>
+/// <summary>A key's merged record in a page. A register is sure if it is known to be chosen: see <see cref="Learner"/>.</summary>
 internal sealed record PageRecord(KeyVersions Record, bool IsSure = true);
 
 /// <summary>Turns the registers that replicas hold into states that clients may see: chosen ones, with transactions decided.</summary>
@@ -15,14 +15,14 @@ internal sealed class ChosenStates(Peers peers, BucketLookup buckets, Registers 
     private const int ReadsAtOnce = 32;
 
     /// <summary>
-    /// Reads the unsure registers by consensus, which finishes or fences a half-accepted write. Those whose key has gone on from the
-    /// given state become sure.
+    /// Reads the unsure registers by consensus, which finishes or fences a half-accepted write. A register becomes sure if the
+    /// key's present state is the given one, or descends from it.
     /// </summary>
     public async Task ConfirmAsync(List<PageRecord> records)
     {
         foreach (var some in Enumerable.Range(0, records.Count).Where(i => !records[i].IsSure).Chunk(ReadsAtOnce))
         {
-            var results = await Task.WhenAll(some.Select(i => IsChosenAsync(records[i].Record)));
+            var results = await Task.WhenAll(some.Select(i => IsInLineageAsync(records[i].Record)));
             foreach (var (i, isChosen) in some.Zip(results)) records[i] = records[i] with { IsSure = isChosen };
             // Each further read could cost a time-out, and the keys are read again anyway.
             if (results.Contains(false)) return;
@@ -34,8 +34,8 @@ internal sealed class ChosenStates(Peers peers, BucketLookup buckets, Registers 
         StoredIntents.IntentOf(set) is { Staged: not null } intent ? intent.Owner : null;
 
     /// <summary>
-    /// The register with its staged write, if the table's state has the commit. That came after all prepares, so the same cut has the
-    /// intent or the settled value in each other key. Null if the transaction is not committed in that state.
+    /// The register with its staged write applied; null unless the table says that the transaction has committed. A commit follows all
+    /// prepares, so the same cut has the intent or the settled value of each other key of the transaction.
     /// </summary>
     public static VersionSet? Commit(VersionSet set, VersionSet? table)
     {
@@ -47,11 +47,12 @@ internal sealed class ChosenStates(Peers peers, BucketLookup buckets, Registers 
         return RegisterRecords.SetOf(register.Propose(record.Ballot));
     }
 
-    private async Task<bool> IsChosenAsync(KeyVersions record)
+    private async Task<bool> IsInLineageAsync(KeyVersions record)
     {
         // A state without any change only says that the key is missing.
         if (RegisterNotes.Read(RegisterRecords.ProposalOf(record.Set)!.Notes).Lineage is not [.., var change]) return true;
-        // The proposer returns a doubt's answer if the key's state descends from the doubt's ballot. A read's own answer has content.
+        // This asks as a retried write does: if the key's state descends from that ballot, the proposer repeats the given answer.
+        // Otherwise it runs the read, which answers with content or with "missing".
         var doubt = new ConsensusReply(ConsensusStatus.Ok, change) { Answer = new(AnswerKind.Done) };
         var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
         var n = buckets.PropertiesOf(record.Key.Bucket).N;

@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Versioning;
 
@@ -41,7 +42,7 @@ internal sealed class PageCoverage(
         homes.IndexOf(node) is >= 0 and var place && place < bucket.N && answers.GetValueOrDefault(node) is { } answer
         && (bucket.Consistency == Consistency.Linearizable ? answer.VotesUpTo : answer.PlainUpTo) >= Math.Min(bucket.N, homes.Length);
 
-    public int MajorityOf(Redundancy bucket) => QuorumArithmetic.Majority(Math.Min(bucket.N, homes.Length));
+    public int MajorityOf(Redundancy bucket) => Learner.QuorumOf(bucket.N, homes.Length);
 
     public bool HasGap(Redundancy bucket, IEnumerable<string> damaged) =>
         bucket.IsLostWith(homes, node => !IsSound(node, bucket) || damaged.Contains(node), zoneOf);

@@ -56,9 +56,11 @@ internal sealed class KeyState(ObjectKey key, int range, RingSnapshot ring, int 
     /// <summary>Replicas that are being refilled do not count, unless all have answered: then nobody knows more.</summary>
     public bool HasQuorum => Voters.Count() >= Majority || Homes.All(HasAnswered);
 
-    /// <summary>Whether a majority has accepted the register's highest ballot, so that consensus need not be asked.</summary>
-    public bool IsChosen => !ring.Moves(range) && Set.IsRegister()
-        && Voters.Count(reply => RegisterRecords.BallotOf(reply.Set ?? VersionSet.Empty) == RegisterRecords.BallotOf(Set)) >= Majority;
+    /// <summary>Whether a quorum has accepted the register's highest ballot, so that consensus need not be asked.</summary>
+    public bool IsChosen =>
+        Set.IsRegister() && Learner.IsChosen(Votes, Learner.QuorumOf(n, ring.LayoutOf(range).ReadList.Length), ring.Moves(range));
+
+    private int Votes => Voters.Count(reply => RegisterRecords.BallotOf(reply.Set ?? VersionSet.Empty) == RegisterRecords.BallotOf(Set));
 
     private IEnumerable<ReadReply> Voters => AtHome.Select(static answer => answer.Held.Reply)
         .Where(reply => reply.Status != ReadStatus.Corrupt && reply.CompleteUpTo >= Homes.Length && !reply.IsUnsure);

@@ -1,4 +1,5 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
@@ -60,7 +61,7 @@ internal sealed class QuorumScan(Peers peers, NodeLinks links, string bucket, in
 
             var ranges = layouts.Take(ScanPosition.RangeOf(next - 1) - first + 1).Select((layout, i) => new RangeVotes(
                 [.. layout.ReadList.Take(n).Select(node => held.GetValueOrDefault((node, first + i))).OfType<ScannedRange>()],
-                Math.Min(n, layout.ReadList.Length), Math.Min(QuorumArithmetic.Majority(n), layout.ReadList.Length))).ToList();
+                Math.Min(n, layout.ReadList.Length), Learner.QuorumOf(n, layout.ReadList.Length))).ToList();
             var lacking = ranges.FindIndex(static votes => votes.Answers.Count < votes.Majority);
             if (lacking != 0) return lacking < 0 ? (ranges, next) : (ranges[..lacking], ScanPosition.Of(first + lacking));
 

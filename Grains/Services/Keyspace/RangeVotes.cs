@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+
 namespace OrleansKv.Redis;
 
 /// <summary>Joins what a majority of a range's replicas hold. No I/O.</summary>
@@ -17,11 +19,17 @@ internal sealed record RangeVotes(List<ScannedRange> Answers, int Homes, int Maj
     /// </summary>
     public bool NeedsTombstones => Answers.Count < Homes && Agreed is null;
 
-    private ScannedRange? Agreed => Answers.Find(one => Answers.Count(other => other.Checksum == one.Checksum) >= Majority);
+    private ScannedRange? Agreed => Answers.Find(one => IsChosen(Answers.Count(other => other.Checksum == one.Checksum)));
 
     /// <summary>A record that a majority holds is at least as new as every acknowledged write. Other keys are unsure.</summary>
     public IEnumerable<(string Name, Liveness State)> Keys() => Answers.SelectMany(static answer => answer.Keys)
         .GroupBy(static key => key.Name, StringComparer.Ordinal)
-        .Select(held => (held.Key, held.Where(one => held.Count(other => other.Digest == one.Digest) >= Majority)
+        .Select(held => (held.Key, held.Where(one => IsChosen(held.Count(other => other.Digest == one.Digest)))
             .Select(static key => key.State).FirstOrDefault(Liveness.Unsure)));
+
+    /// <summary>
+    /// A scan ignores moves, or it would read every key of a moving range by consensus. So during a move it may go by a write whose outcome
+    /// is unknown, and which only the read list has accepted. It still misses no acknowledged write.
+    /// </summary>
+    private bool IsChosen(int votes) => Learner.IsChosen(votes, Majority, isMoving: false);
 }

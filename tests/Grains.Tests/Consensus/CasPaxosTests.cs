@@ -69,7 +69,7 @@ public sealed class CasPaxosTests
         Proposal Any() => new(random.Next(1, 9), new(random.Next()), ValueChecksum.Create([1], null), new RegisterNotes().Write());
     }
 
-    private static IEnumerable<HashSet<string>> QuorumsOf(int n, ImmutableArray<string> homes, ImmutableArray<string> others) =>
+    internal static IEnumerable<HashSet<string>> QuorumsOf(int n, ImmutableArray<string> homes, ImmutableArray<string> others) =>
         from proposer in homes.Take(n)
         let quorums = new Quorums(proposer, n, homes, others)
         from set in Enumerable.Range(0, quorums.All + 1)
