@@ -1,3 +1,15 @@
+// The acceptor of CASPaxos (Rystsov, 2018). For each bucket of its key range it has a promise and a floor, and for each key an accepted
+// state with its ballot. These invariants hold:
+//
+// 1. The promise never falls. The acceptor grants the prepare of a term once, and takes no step with a ballot below its promise.
+// 2. The acceptor says yes only after the promise of that term is durable, and for an accept the state too. A promise is stored after all
+//    accepts that were allowed before it, so the new proposer finds those.
+// 3. An accepted state is replaced only by one with a higher ballot, unless it is damaged.
+// 4. The floor is the watermark of reaping: it is at least the ballot of every key that was reaped here. No ballot up to it is accepted, so
+//    a late message cannot bring such a key back.
+// 5. A replica that may have lost a vote, or that has another version of the range than the proposer, does not vote.
+// 6. No vote leaves the node while a backup's cut holds it.
+
 using System.Runtime.InteropServices;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Replicas;
@@ -15,7 +27,7 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
 
     private static readonly TimeSpan LongestRaise = TimeSpan.FromSeconds(2);
 
-    private readonly Dictionary<string, Marks> _buckets = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, AcceptorState> _buckets = new(StringComparer.Ordinal);
     private readonly List<Task> _writes = [];
     private int _sweepAt;
 
@@ -32,7 +44,7 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
 
     public bool IsDiskFull => node.Disk != Storage.DiskLevel.Normal;
 
-    public long FloorOf(string bucket) => MarksOf(bucket).Floor.Ballot;
+    public long FloorOf(string bucket) => StateOf(bucket).Floor.Ballot;
 
     /// <summary>Completes when the votes that have begun are stored, or have failed.</summary>
     public Task FlushAsync() => Task.WhenAll(_writes.FindAll(static write => !write.IsCompleted));
@@ -48,17 +60,17 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
     {
         // A backup's cut holds votes for a moment, so that listings and feeds see no later state either.
         if (node.History is { HasCut: true } early) await early.Released;
-        var marks = MarksOf(request.Key.Bucket);
-        if (!marks.IsLoaded) await LoadAsync(marks);
-        if (Refuse(request, marks) is { } refusal) return refusal;
+        var state = StateOf(request.Key.Bucket);
+        if (!state.IsLoaded) await LoadAsync(state);
+        if (Refuse(request, state) is { } refusal) return refusal;
         // Votes that wait for a promise have not reached the store's bounded queue. On a hung disk they would pile up.
-        if (marks.Promise.Raising is { IsCompleted: false } && node.Time.GetElapsedTime(marks.Promise.RaisingSince) > LongestRaise)
+        if (state.Promise.Raising is { IsCompleted: false } && node.Time.GetElapsedTime(state.Promise.RaisingSince) > LongestRaise)
             return new ConsensusReply(ConsensusStatus.StoreFailed);
         // Every step implies the promise of its term, for an acceptor that missed the prepare.
-        if (CasPaxos.TermOf(request.Ballot) is var term && marks.Promise.Durable < term)
+        if (CasPaxos.TermOf(request.Ballot) is var term && state.Promise.Durable < term)
         {
-            if (await RaiseAsync(marks.Promise, term) is not WriteStatus.Stored and var failure) return ReplyOf(failure);
-            if (request.Step != ConsensusStep.Prepare && Refuse(request, marks) is { } overtaken) return overtaken;
+            if (await RaiseAsync(state.Promise, term) is not WriteStatus.Stored and var failure) return ReplyOf(failure);
+            if (request.Step != ConsensusStep.Prepare && Refuse(request, state) is { } overtaken) return overtaken;
         }
         var reply = request.Step switch
         {
@@ -68,7 +80,7 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
             ConsensusStep.List => await ListAsync(request.Key.Bucket, (ulong)request.Known),
             _ => ConsensusReply.Ok,
         };
-        // Nobody may act on a state that is after the cut here before all other nodes have made theirs.
+        // A cut may have begun meanwhile. No vote on a later state may leave this node until all nodes have noted their states.
         if (node.History is { HasCut: true } late) await late.Released;
         // The store may have found damage meanwhile.
         return Abstain(request) ?? reply;
@@ -76,17 +88,18 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
 
     /// <summary>Raises the floor, so that a record may be forgotten. False if the store did not take that.</summary>
     public async Task<bool> RaiseFloorAsync(string bucket, long ballot) =>
-        await RaiseAsync(MarksOf(bucket).Floor, ballot) == WriteStatus.Stored;
+        await RaiseAsync(StateOf(bucket).Floor, ballot) == WriteStatus.Stored;
 
     /// <summary>Repair brings promises and floors too, and a hand-over removes them.</summary>
     public void OnCommitted(in Commit commit)
     {
         if (commit.Set.IsNothing && !Replica.Reads.LastCopies.Remove(commit.Key) && _buckets.ContainsKey(commit.Key.Bucket)) Removals++;
         if (!RegisterRecords.IsSide(commit.Key.Bucket)) return;
-        var marks = MarksOf(commit.Key.Bucket);
-        if ((commit.Key == marks.Promise.Key ? marks.Promise : commit.Key == marks.Floor.Key ? marks.Floor : null) is not { } mark) return;
-        mark.Ballot = Math.Max(mark.Ballot, RegisterRecords.BallotOf(commit.Set));
-        if (commit.Set.IsNothing) mark.Durable = 0;
+        var state = StateOf(commit.Key.Bucket);
+        var rising = commit.Key == state.Promise.Key ? state.Promise : commit.Key == state.Floor.Key ? state.Floor : null;
+        if (rising is null) return;
+        rising.Ballot = Math.Max(rising.Ballot, RegisterRecords.BallotOf(commit.Set));
+        if (commit.Set.IsNothing) rising.Durable = 0;
     }
 
     private static ConsensusReply ReplyOf(WriteStatus status) => status switch
@@ -100,18 +113,18 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         : RegisterRecords.ProposalOf(record) is not { } held ? ConsensusReply.Ok
         : new ConsensusReply(ConsensusStatus.Ok, held.Ballot) { Accepted = held.Ballot > known ? held : null };
 
-    private ConsensusReply? Refuse(ConsensusRequest request, Marks marks) => Abstain(request)
-        ?? (CasPaxos.Allows(marks.Promise.Ballot, marks.Floor.Ballot, request.Step, request.Ballot)
+    private ConsensusReply? Refuse(ConsensusRequest request, AcceptorState state) => Abstain(request)
+        ?? (CasPaxos.Allows(state.Promise.Ballot, state.Floor.Ballot, request.Step, request.Ballot)
             ? null
             // A promise that the store has refused belongs to no term, and is no reason to end one.
-            : marks.Promise.HasFailed && request.Ballot > 0 && request.Step != ConsensusStep.Prepare ? new(ConsensusStatus.StoreFailed)
-            : new ConsensusReply(ConsensusStatus.Conflict, Math.Max(marks.Promise.Ballot, marks.Floor.Ballot)));
+            : state.Promise.HasFailed && request.Ballot > 0 && request.Step != ConsensusStep.Prepare ? new(ConsensusStatus.StoreFailed)
+            : new ConsensusReply(ConsensusStatus.Conflict, Math.Max(state.Promise.Ballot, state.Floor.Ballot)));
 
-    private async Task LoadAsync(Marks marks)
+    private async Task LoadAsync(AcceptorState state)
     {
-        foreach (var mark in (Mark[])[marks.Promise, marks.Floor])
-            if (await ReadAsync(mark.Key) is { } stored) mark.Ballot = Math.Max(mark.Ballot, stored.Ballot);
-        marks.IsLoaded = true;
+        foreach (var rising in (RisingBallot[])[state.Promise, state.Floor])
+            if (await ReadAsync(rising.Key) is { } stored) rising.Ballot = Math.Max(rising.Ballot, stored.Ballot);
+        state.IsLoaded = true;
     }
 
     private async ValueTask<Proposal?> ReadAsync(ObjectKey key) => RegisterRecords.ProposalOf(await Replica.ReadRegisterAsync(key));
@@ -125,21 +138,21 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
             : ConsensusReply.Ok with { Keys = page };
     }
 
-    /// <summary>The ballot binds from this turn on. It is durable only after all accepts that were allowed before it.</summary>
-    private Task<WriteStatus> RaiseAsync(Mark mark, long ballot)
+    /// <summary>Lower ballots are refused from now on. The new one is stored only after the accepts that were allowed before it.</summary>
+    private Task<WriteStatus> RaiseAsync(RisingBallot rising, long ballot)
     {
-        mark.Ballot = Math.Max(mark.Ballot, ballot);
-        if (mark.Raising is not { IsCompleted: false }) mark.RaisingSince = node.Time.GetTimestamp();
-        if (mark.Raising is not { IsCompleted: false } || mark.RaisingTo < ballot)
-            (mark.Raising, mark.RaisingTo) = (Track(StoreAsync()), ballot);
-        return mark.Raising;
+        rising.Ballot = Math.Max(rising.Ballot, ballot);
+        if (rising.Raising is not { IsCompleted: false }) rising.RaisingSince = node.Time.GetTimestamp();
+        if (rising.Raising is not { IsCompleted: false } || rising.RaisingTo < ballot)
+            (rising.Raising, rising.RaisingTo) = (Track(StoreAsync()), ballot);
+        return rising.Raising;
 
         async Task<WriteStatus> StoreAsync()
         {
             await FlushAsync();
-            var status = await Replica.AcceptAsync(mark.Key, RegisterRecords.MarkOf(ballot));
-            mark.HasFailed = status != WriteStatus.Stored;
-            if (status == WriteStatus.Stored) mark.Durable = Math.Max(mark.Durable, ballot);
+            var status = await Replica.AcceptAsync(rising.Key, RegisterRecords.MarkOf(ballot));
+            rising.HasFailed = status != WriteStatus.Stored;
+            if (status == WriteStatus.Stored) rising.Durable = Math.Max(rising.Durable, ballot);
             return status;
         }
     }
@@ -156,20 +169,20 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         return write;
     }
 
-    private Marks MarksOf(string bucket)
+    private AcceptorState StateOf(string bucket)
     {
         var (owner, range) = (RegisterRecords.OwnerOf(bucket), Replica.Id.Range);
         return CollectionsMarshal.GetValueRefOrAddDefault(_buckets, owner, out _) ??=
-            new Marks(new Mark(RegisterRecords.PromiseOf(owner, range)), new Mark(RegisterRecords.FloorOf(owner, range)));
+            new AcceptorState(new(RegisterRecords.PromiseOf(owner, range)), new(RegisterRecords.FloorOf(owner, range)));
     }
 
-    private sealed record Marks(Mark Promise, Mark Floor)
+    private sealed record AcceptorState(RisingBallot Promise, RisingBallot Floor)
     {
         public bool IsLoaded { get; set; }
     }
 
-    /// <summary>A ballot that only rises.</summary>
-    private sealed record Mark(ObjectKey Key)
+    /// <summary>A promise or a floor: the ballot that binds now, and the part of it that is stored.</summary>
+    private sealed record RisingBallot(ObjectKey Key)
     {
         public long Ballot { get; set; }
 

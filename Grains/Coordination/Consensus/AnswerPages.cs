@@ -38,7 +38,7 @@ internal sealed class AnswerPages(DataTypeOptions options, TimeProvider time)
     {
         // Only the pages of a chosen state are final, and only its answers may go into a new one.
         var status = term.Owns(accepted) ? ConsensusStatus.Ok
-            : term.Take(1) is { } ballot ? await term.AcceptAsync(key, accepted with { Ballot = ballot })
+            : term.TakeBallots(1) is { } ballot ? await term.AcceptAsync(key, accepted with { Ballot = ballot })
             : ConsensusStatus.Conflict;
         if (status != ConsensusStatus.Ok) return status;
         var index = IndexOf(key, notes.Pages);
@@ -61,14 +61,14 @@ internal sealed class AnswerPages(DataTypeOptions options, TimeProvider time)
 
     private static ObjectKey SlotOf(ObjectKey key, long number) => RegisterRecords.PageOf(key, number % (MaxPages + 1));
 
-    private static Task<Found> ReadAsync(Term term, ObjectKey key, long number) =>
+    private static Task<Phase1Result> ReadAsync(Term term, ObjectKey key, long number) =>
         term.FindAsync(SlotOf(key, number), static _ => false).AsTask();
 
-    private static List<PastAnswer> AnswersOf(Found page) => page.Accepted is { } held ? RegisterNotes.Read(held.Notes).Answers : [];
+    private static List<PastAnswer> AnswersOf(Phase1Result page) => page.Accepted is { } held ? RegisterNotes.Read(held.Notes).Answers : [];
 
     private async Task<ConsensusStatus> WriteAsync(Term term, ObjectKey key, RegisterNotes notes)
     {
-        if (term.Take(1) is not { } ballot) return ConsensusStatus.Conflict;
+        if (term.TakeBallots(1) is not { } ballot) return ConsensusStatus.Conflict;
         var (expiry, pages) = ((time.GetUtcNow() + options.Remember).ToUnixTimeMilliseconds(), notes.Pages);
         var page = new RegisterNotes { Answers = notes.Answers[..^RegisterNotes.AlwaysKept] };
         notes.Answers = notes.Answers[^RegisterNotes.AlwaysKept..];

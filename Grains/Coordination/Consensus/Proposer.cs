@@ -1,3 +1,15 @@
+// The proposer of CASPaxos (Rystsov, 2018). Phase 1 wins a term, which is a block of ballots for all keys of a bucket in a key range. Phase
+// 2 has one new state of one key accepted. These invariants hold:
+//
+// 1. A term has at most one proposer, and that proposer uses each ballot of the term for at most one state of a key.
+// 2. A key has at most one round under way. A failed accept ends the term, so each earlier proposal of a term that lasts was chosen, and
+//    the own acceptor's record from this term is the key's state.
+// 3. Without such a record, the proposer continues from the state with the highest ballot in a quorum that has promised this term.
+// 4. A client sees only a state that no half-accepted write can replace. Any other state is accepted again first, even for a read or a
+//    failed condition. An answer that changes nothing still needs a quorum to confirm the term, unless the coordinator will ask again.
+// 5. Every quorum includes the own acceptor. While the range moves, it includes a majority of the old replicas and one of the new.
+// 6. An operation whose accept has failed may still be chosen. Its reply names the ballot, so that a retry does not apply it twice.
+
 using OrleansKv.Coordination;
 using OrleansKv.Redis;
 using OrleansKv.Replicas;
@@ -55,7 +67,7 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
     private static bool IsDamaged(RegisterOperation operation) =>
         operation.Content is { } content ? !ValueChecksum.Verify(content) : operation.Part?.Steps.Any(IsDamaged) == true;
 
-    /// <summary>Only its link writes a copy from another cluster, and only clients write any other bucket.</summary>
+    /// <summary>A read-only copy takes writes from its link alone, and any other bucket takes none from a link.</summary>
     private AnswerKind? CheckCopy(ref ConsensusRequest request)
     {
         var operation = request.Operation!;
@@ -124,7 +136,7 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
 
     private async Task<ConsensusStatus> PrepareAsync(ConsensusRequest request)
     {
-        // A term that was lost while this proposer was idle is no duel. The role has been elsewhere, and is here again.
+        // Only dueling proposers back off. One that lost its term while it was idle merely takes its role back.
         var isDuel = _term?.Rival > 0 && Elapsed - _servedAt < range.Peers.Options.ReplicaTimeout;
         if (isDuel || _fruitlessTerms > 0) await Task.Delay(BackOff(), _time);
         var status = await TryPrepareAsync(request);
@@ -137,7 +149,7 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
         var (rival, before) = (_term?.Rival ?? 0, _term?.Ballot ?? 0);
         _term = null;
         var prepare = new ConsensusRequest(ConsensusStep.Prepare, request.Range, request.RingVersion, request.N, (request.Key.Bucket, ""));
-        // The refusal of ballot 0 names the own promise.
+        // The own acceptor refuses ballot 0, and its refusal tells its present promise.
         var own = await range.Links.CallAsync(
             range.Peers.Node, prepare with { Step = ConsensusStep.Confirm }, range.Peers.Options.ReplicaTimeout);
         if (own.Status is ConsensusStatus.Silent or ConsensusStatus.StoreFailed) return ConsensusStatus.StoreFailed;
@@ -202,11 +214,11 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
         var (now, writes) = (_time.GetUtcNow(), batch.Count(static waiting => waiting.Operation.TakesBallot()));
         ApplyVerdicts(register, key, batch);
         register.Expire(now);
-        // Before ballots are taken: the range's other keys go on meanwhile, and reaping may raise its floor.
+        // A long script runs before ballots are taken, because reaping may raise the floor above them meanwhile.
         if (batch[0].Effort is { } effort and not ScriptEffort.Small && register.HolderAgainst(batch[0].Operation, now) is null)
             await RunAheadAsync(register, batch[0].Operation, effort, now);
         var count = Math.Max(writes, register.Changes > 0 || !found.IsStable ? 1 : 0);
-        if (term.Take(count) is not { } revision) return ConsensusStatus.Conflict;
+        if (term.TakeBallots(count) is not { } revision) return ConsensusStatus.Conflict;
         var ballot = revision + count - 1;
         var copy = range.Peers.Replication.CopyOf(key.Bucket);
         foreach (var waiting in batch)
@@ -224,7 +236,7 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
             if (register.Changes > changes) (waiting.Ballot, revision) = (ballot, revision + 1);
         }
 
-        // A fence would make the key missing.
+        // Nothing is proposed for a lost key: that would turn "lost" into "missing".
         if (register.IsLost) return ConsensusStatus.Ok;
         // The identity function finishes or fences a half-accepted write, before a read or a failed condition is answered.
         if (register.Changes == 0 && found.IsStable)
@@ -271,7 +283,7 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
         (accepted is null || (range.Acceptor.Memory.Level != MemoryLevel.Normal && accepted.Written == default))
         && !range.Acceptor.Memory.Admits(key, mayUseReserve: false);
 
-    /// <summary>Before anything is proposed, so that clients hear "not done". True if no other operation is left.</summary>
+    /// <summary>Refuses the operations that would create the key, with the outcome "not done". True if no other one is left.</summary>
     private bool RefuseCreators(List<Waiting> batch)
     {
         foreach (var waiting in batch)

@@ -10,7 +10,8 @@ namespace OrleansKv.Consensus;
 /// <param name="Accepted">The state with the highest ballot; null for none.</param>
 /// <param name="IsStable">No half-accepted write can replace it. Otherwise even a read must have it accepted again.</param>
 /// <param name="IsConfirmed">A quorum has just said that the term holds.</param>
-internal readonly record struct Found(ConsensusStatus Status, Proposal? Accepted = null, bool IsStable = false, bool IsConfirmed = false)
+internal readonly record struct Phase1Result(
+    ConsensusStatus Status, Proposal? Accepted = null, bool IsStable = false, bool IsConfirmed = false)
 {
     /// <summary>An acceptor's record of the key is damaged.</summary>
     public bool MetDamage { get; init; }
@@ -55,11 +56,11 @@ internal sealed class Term
     /// <summary>The highest ballot of another proposer that this term has met; 0 for none.</summary>
     public long Rival { get; private set; }
 
-    /// <summary>To store a state again then costs less than to wait for all acceptors.</summary>
+    /// <summary>With a late acceptor, a read has the state accepted again, which costs less than to wait for all answers.</summary>
     private bool HasLateAcceptor => _quorums.Nodes.Skip(1).Any(node => _peers.StandingOf(node).IsLate());
 
     /// <summary>Takes unused ballots and returns the first. Null if the term has too few left, which ends it.</summary>
-    public long? Take(int count)
+    public long? TakeBallots(int count)
     {
         if (CasPaxos.TermOf(_last + count) == Ballot) return (_last += count) - count + 1;
         IsOver = true;
@@ -101,7 +102,7 @@ internal sealed class Term
     /// <summary>Completes phase 1 for a key. It compares ballots, never hashes.</summary>
     /// <param name="key">The key.</param>
     /// <param name="onlyReads">Whether the batch would leave a state as it is. Then it pays to learn that the state is stable.</param>
-    public async ValueTask<Found> FindAsync(ObjectKey key, Func<Proposal?, bool> onlyReads)
+    public async ValueTask<Phase1Result> FindAsync(ObjectKey key, Func<Proposal?, bool> onlyReads)
     {
         var query = Step(ConsensusStep.Query, key);
         // Before the read: the scan relies on what the own replica held at its time.
@@ -110,31 +111,31 @@ internal sealed class Term
         var own = await AskAsync(0, query);
         if (scan != CurrentScan() || _range.Acceptor.Replica.InFlight.Contains(key)) lacking = 0;
         if (own.Status != ConsensusStatus.Ok && !own.IsDamaged())
-            return new Found(own.Status == ConsensusStatus.Silent ? ConsensusStatus.NoQuorum : own.Status);
-        if (Owns(own.Accepted)) return new Found(ConsensusStatus.Ok, own.Accepted, IsStable: true);
+            return new Phase1Result(own.Status == ConsensusStatus.Silent ? ConsensusStatus.NoQuorum : own.Status);
+        if (Owns(own.Accepted)) return new Phase1Result(ConsensusStatus.Ok, own.Accepted, IsStable: true);
         if (own.Accepted is null && !own.IsDamaged())
         {
             if (IsEverywhere(lacking) || (_quorums.IsQuorum(lacking) && !onlyReads(null)))
-                return new Found(ConsensusStatus.Ok, null, IsEverywhere(lacking));
+                return new Phase1Result(ConsensusStatus.Ok, null, IsEverywhere(lacking));
             scan.Continue();
         }
 
         var round = Begin(query with { Known = own.Ballot });
-        if (await round.Task is not ConsensusStatus.Ok and var failure) return new Found(failure);
+        if (await round.Task is not ConsensusStatus.Ok and var failure) return new Phase1Result(failure);
         if (!_moves && round.Same == round.Yes && !HasLateAcceptor && onlyReads(own.Accepted))
             await Waits.EndsWithinAsync(round.AllReplied, _peers.Options.ReplicaTimeout / 2, _peers.Time);
         // A later state may have reached all replicas and been reaped between two answers. The earlier one would then pass for the last.
         if (round.IsMissingSomewhere && (own.Accepted ?? round.Highest) is not null && _range.Acceptor.Confirmations > confirmations + 1)
-            return new Found(ConsensusStatus.Conflict);
+            return new Phase1Result(ConsensusStatus.Conflict);
         var highest = CasPaxos.Highest(own.Accepted, round.Highest);
-        return new Found(ConsensusStatus.Ok, highest, IsEverywhere(round.Same), IsConfirmed: true)
+        return new Phase1Result(ConsensusStatus.Ok, highest, IsEverywhere(round.Same), IsConfirmed: true)
         {
             MetDamage = round.Damaged != 0,
             IsLost = highest is null && BitOperations.PopCount((uint)round.Damaged) > BitOperations.PopCount((uint)round.Yes),
         };
     }
 
-    /// <summary>A scan skips the names that the own replica holds. If that reaps one, others may still have a later write of it.</summary>
+    /// <summary>A scan skips the keys that the own replica holds. So it starts again when that forgets one that others keep.</summary>
     private NameScan CurrentScan()
     {
         if (_scan is not null && _removals == _range.Acceptor.Removals) return _scan;
@@ -143,7 +144,7 @@ internal sealed class Term
             _quorums, (acceptor, from) => AskAsync(acceptor, _prepare with { Step = ConsensusStep.List, Known = (long)from }), _range.Keys);
     }
 
-    /// <summary>While the range moves, a former replica may still hand over a half-accepted write.</summary>
+    /// <summary>Never true while the range moves: a former replica may still hand over a half-accepted write.</summary>
     private bool IsEverywhere(int acceptors) => acceptors == _quorums.All && !_moves;
 
     private ConsensusRequest Step(ConsensusStep step, ObjectKey key) => _prepare with { Step = step, Key = key };

@@ -36,10 +36,16 @@ internal static class NodeQuestions
     /// <summary>
     /// Asks nodes at once, each for so long. Returns the answers by node: who is away, fails or is late has none. For the turns of a grain.
     /// </summary>
-    public static async Task<Dictionary<string, T>> AskAllAsync<TGrain, T>(
+    public static Task<Dictionary<string, T>> AskAllAsync<TGrain, T>(
+        this Peers peers, IEnumerable<string> nodes, Func<TGrain, ValueTask<T>> ask, TimeSpan within,
+        Action<string, Exception>? failed = null)
+        where TGrain : IGrainWithStringKey => peers.AskEachAsync(nodes, (TGrain grain, string _) => ask(grain), within, failed);
+
+    /// <summary>The same for a question that depends on the node's name.</summary>
+    public static async Task<Dictionary<string, T>> AskEachAsync<TGrain, T>(
         this Peers peers,
         IEnumerable<string> nodes,
-        Func<TGrain, ValueTask<T>> ask,
+        Func<TGrain, string, ValueTask<T>> ask,
         TimeSpan within,
         Action<string, Exception>? failed = null)
         where TGrain : IGrainWithStringKey
@@ -49,7 +55,7 @@ internal static class NodeQuestions
         {
             try
             {
-                answers[node] = await ask(peers.Grains.GetGrain<TGrain>(node)).AsTask().WaitAsync(within, peers.Time);
+                answers[node] = await ask(peers.Grains.GetGrain<TGrain>(node), node).AsTask().WaitAsync(within, peers.Time);
             }
             catch (Exception exception)
             {

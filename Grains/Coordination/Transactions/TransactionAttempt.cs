@@ -1,11 +1,22 @@
+// Transactions use two-phase commit with the locks of Percolator (Peng and Dabek, 2010). An intent is a key's lock, with its staged write.
+// The entry in a transaction table takes the place of Percolator's primary lock: its commit is the commit point. To settle a key is to roll
+// its intent forward or back. These invariants hold:
+//
+// 1. The entry exists before the first intent, and its number is never used again. So an intent without an entry is aborted.
+// 2. Only a pending entry can commit or abort, and the decision is final. Only the coordinator commits. Any node may abort, by wound-wait
+//    or when the heartbeats that renew the lease of the entry have stopped.
+// 3. The coordinator commits only after every prepare has succeeded, so a committed transaction has no late prepare.
+// 4. A prepare makes all checks, and a settle makes none. So every key can take a committed write.
+// 5. A committed entry is forgotten only after all its keys are settled.
+// 6. A key's stored value is always a committed one, and the client hears of a commit only after all written keys are settled.
+
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 
 namespace OrleansKv.Transactions;
 
 /// <summary>
-/// Two-phase commit for one entry of a transaction table: prepare the keys, commit the entry, settle the keys, forget the entry. It commits
-/// only after all prepares were answered, so a committed transaction has no late prepare.
+/// Two-phase commit for one entry of a transaction table: prepare the keys, commit the entry, settle the keys, forget the entry.
 /// </summary>
 internal sealed class TransactionAttempt(TransactionRun run, TransactionId id)
 {
@@ -15,12 +26,12 @@ internal sealed class TransactionAttempt(TransactionRun run, TransactionId id)
 
     private readonly TimeProvider _time = run.Peers.Time;
     private readonly long _written = Math.Max(run.Peers.Time.GetUtcNow().ToUnixTimeMilliseconds(), run.Cutoff + 1);
-    private readonly Hold[] _holds = new Hold[run.Targets.Length];
+    private readonly KeyLock[] _locks = new KeyLock[run.Targets.Length];
 
     /// <summary>A prepare has failed. Others need not wait for this attempt while its remaining prepares end.</summary>
     private volatile bool _isDoomed;
 
-    private enum Hold
+    private enum KeyLock
     {
         None,
         Locked,
@@ -72,7 +83,7 @@ internal sealed class TransactionAttempt(TransactionRun run, TransactionId id)
 
     private async Task<PlanResult?> PrepareAsync(Func<int, ImmutableArray<RegisterOperation>> stepsOf)
     {
-        var results = await KeyRounds.RunAsync(_holds.Length, run.Plan.MaxBytes, async (i, room) =>
+        var results = await KeyRounds.RunAsync(_locks.Length, run.Plan.MaxBytes, async (i, room) =>
         {
             if (stepsOf(i).IsEmpty) return default;
             var prepare = new RegisterOperation(RegisterAction.Prepare) { Part = new(stepsOf(i), room) { Owner = id, Written = _written } };
@@ -83,7 +94,7 @@ internal sealed class TransactionAttempt(TransactionRun run, TransactionId id)
         foreach (var (i, (error, answer, _)) in results.Index())
         {
             IsInDoubt |= error?.Outcome == FailureOutcome.Unknown;
-            if (answer?.Kind == AnswerKind.Done) _holds[i] = answer.Revision == 0 ? Hold.Locked : Hold.Staged;
+            if (answer?.Kind == AnswerKind.Done) _locks[i] = answer.Revision == 0 ? KeyLock.Locked : KeyLock.Staged;
             if (answer?.Kind == AnswerKind.Outdated) run.Cutoff = Math.Max(run.Cutoff, answer.Number);
         }
 
@@ -100,7 +111,7 @@ internal sealed class TransactionAttempt(TransactionRun run, TransactionId id)
         if (error?.Outcome == FailureOutcome.Unknown) return Unknown("No majority confirmed the commit in time.");
         var state = error is null ? (TransactionState)answer!.Number : TransactionState.Aborted;
         var settling = SettleAsync(state == TransactionState.Committed);
-        // An earlier copy of the commit may have counted, before another node finished the transaction.
+        // A repeated commit finds no entry if its first try counted, and another node has finished the transaction since.
         if (state == TransactionState.Absent) return Unknown("Another node has ended the transaction.");
         if (state == TransactionState.Aborted) return null;
         return await settling ? prepared : Unknown("The transaction has committed, but not all keys have stored that yet.");
@@ -110,11 +121,11 @@ internal sealed class TransactionAttempt(TransactionRun run, TransactionId id)
     private async Task<bool> SettleAsync(bool isCommitted)
     {
         var (settle, deadline) = (new RegisterOperation(RegisterAction.Settle) { Verdict = new(id, isCommitted) }, FinishDeadline);
-        var calls = new Task<RegisterResult>[_holds.Length];
+        var calls = new Task<RegisterResult>[_locks.Length];
         foreach (var (i, target) in run.Targets.Index())
-            calls[i] = _holds[i] == Hold.None ? Untouched : run.Registers.RunAsync(target.Key, target.Bucket.N, settle, deadline);
+            calls[i] = _locks[i] == KeyLock.None ? Untouched : run.Registers.RunAsync(target.Key, target.Bucket.N, settle, deadline);
         _ = EndEntryAsync(calls, isCommitted);
-        return AllSucceeded(await Task.WhenAll(calls.Where((_, i) => _holds[i] == Hold.Staged)));
+        return AllSucceeded(await Task.WhenAll(calls.Where((_, i) => _locks[i] == KeyLock.Staged)));
     }
 
     /// <summary>While an intent may remain, the entry stays for the sweep.</summary>
@@ -126,7 +137,7 @@ internal sealed class TransactionAttempt(TransactionRun run, TransactionId id)
 
     private static bool AllSucceeded(RegisterResult[] results) => Array.TrueForAll(results, static result => result.Error is null);
 
-    private PlanResult Unknown(string reason) => _holds.Contains(Hold.Staged)
+    private PlanResult Unknown(string reason) => _locks.Contains(KeyLock.Staged)
         ? new(new(KvErrorCode.QuorumNotMet, $"{reason} The outcome is unknown.") { Outcome = FailureOutcome.Unknown }, [])
         : new(new RequestError(KvErrorCode.QuorumNotMet, $"{reason} The request was not done.").NotDone(), []);
 }

@@ -1,3 +1,15 @@
+// A backup of one moment is a full copy or an earlier restore point, followed by the keys that have changed since, up to a cut. A cut is a
+// consistent snapshot of all nodes' registers: see ClusterCuts. These invariants hold:
+//
+// 1. The backup holds a lease, under which each node keeps a history of its changed keys. It notes its positions in those histories before
+//    the full copy begins, so every later change is named in them. If too many histories have gaps, it is not of one moment.
+// 2. A named key stays to be copied until a record of it is written that is sure: a register must be chosen, and its transaction decided.
+// 3. Each linearizable key that is still to be copied at the cut is read as it was at the cut. The others have not changed since their
+//    copy. Keys of other buckets are read as they are then.
+// 4. A transaction's writes are all in the backup if its table had the commit at the cut, and otherwise none is. The next increment reads
+//    the keys of undecided transactions again.
+// 5. A later record of a key replaces the earlier ones. So a cut that fails is simply made again, and its records do no harm.
+
 using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
@@ -56,7 +68,7 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
     private readonly HashSet<ObjectKey> _names = [];
     private HistoryCursor _cursor = null!;
     private long _catalog = source.Catalog.Version;
-    private long _keptAt;
+    private long _renewedAt;
 
     /// <summary>
     /// The nodes keep the states of a cut in memory while it is read. So more changed keys than this are copied before it.
@@ -76,7 +88,7 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
     /// <exception cref="NoMomentException">The cluster keeps no history.</exception>
     public async Task BeginAsync(ResumePoint? from, CancellationToken cancellationToken)
     {
-        for (var since = time.GetTimestamp(); await KeepAsync(cancellationToken) is { Status: not HistoryStatus.Ok } refusal;)
+        for (var since = time.GetTimestamp(); await RenewLeaseAsync(cancellationToken) is { Status: not HistoryStatus.Ok } refusal;)
             await WaitAsync(refusal, since, cancellationToken);
         _cursor = from?.Cursor ?? await StartAsync(cancellationToken);
         Add(from?.Open ?? []);
@@ -132,7 +144,7 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
         lock (_lock) return [.. _names];
     }
 
-    /// <summary>If too many nodes are silent, their return would end the backup. It goes on without those that stay away.</summary>
+    /// <summary>Waits for silent nodes: their histories may later show gaps, and too many gaps would end the backup.</summary>
     private async Task<HistoryCursor> StartAsync(CancellationToken cancellationToken)
     {
         for (var since = time.GetTimestamp(); ;)
@@ -170,7 +182,8 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
     {
         for (var since = time.GetTimestamp(); ;)
         {
-            if (cut is null && time.GetElapsedTime(_keptAt) > ClusterHistory.ShortLease / 5) await KeepAsync(cancellationToken);
+            if (cut is null && time.GetElapsedTime(_renewedAt) > ClusterHistory.ShortLease / 5)
+                await RenewLeaseAsync(cancellationToken);
             if (cut is null && _names.Count >= MostNames) return new(HistoryStatus.More);
             var reply = await CallAsync(HistoryStep.Read, _cursor, cut, cancellationToken);
             var hasAdvanced = reply.Cursor?.Nodes.SequenceEqual(_cursor.Nodes) == false;
@@ -184,7 +197,7 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
     }
 
     /// <summary>
-    /// A name is done when its record is written, and sure. What a void cut has copied is as good as a copy without a cut.
+    /// A key stays among the names until its record is written and is sure. What a void cut has copied counts as copied without a cut.
     /// </summary>
     private async Task<HistoryReply> CopyAsync(List<ObjectKey> keys, BackupCut? cut, bool takesGaps, CancellationToken cancellationToken)
     {
@@ -226,10 +239,10 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
         return null;
     }
 
-    private async Task<HistoryReply> KeepAsync(CancellationToken cancellationToken)
+    private async Task<HistoryReply> RenewLeaseAsync(CancellationToken cancellationToken)
     {
         var reply = await CallAsync(HistoryStep.Keep, cursor: null, cut: null, cancellationToken);
-        if (reply.Status == HistoryStatus.Ok) _keptAt = time.GetTimestamp();
+        if (reply.Status == HistoryStatus.Ok) _renewedAt = time.GetTimestamp();
         return reply;
     }
 
@@ -239,7 +252,7 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
     private Task WaitAsync(HistoryReply failure, long since, CancellationToken cancellationToken, bool mayGiveUp = true)
     {
         var waited = time.GetElapsedTime(since);
-        if (failure.Status is HistoryStatus.Lost or HistoryStatus.Unsupported || (mayGiveUp && waited >= patience))
+        if (failure.Status == HistoryStatus.Lost || (mayGiveUp && waited >= patience))
             throw new NoMomentException(failure.Status, failure.Reason!);
         calls.SayWaiting(failure.Reason!, waited);
         calls.UseNextDoor();

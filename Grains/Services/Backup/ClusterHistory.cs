@@ -12,7 +12,7 @@ namespace OrleansKv.Backup;
 internal sealed class ClusterHistory(
     Peers peers, ClusterCatalog catalog, BucketLookup buckets, ChangesOptions options, ILogger<ClusterHistory> logger)
 {
-    /// <summary>A single backup asks again while it runs.</summary>
+    /// <summary>The lease on the histories for a single backup, which renews it while it runs.</summary>
     internal static readonly TimeSpan ShortLease = TimeSpan.FromMinutes(10);
 
     /// <summary>The number before all entries of a node that has joined. Its history has a gap unless it began outside the ring.</summary>
@@ -23,16 +23,17 @@ internal sealed class ClusterHistory(
 
     private DateTimeOffset Deadline => peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
 
+    /// <summary>Takes or renews the lease under which all nodes keep their histories.</summary>
     public async Task<HistoryReply> KeepAsync(bool isRepository)
     {
         var lease = isRepository && options.BackupRetention > ShortLease ? options.BackupRetention : ShortLease;
         var until = (peers.Time.GetUtcNow() + lease).ToUnixTimeMilliseconds();
-        // Always a change: a node that has closed its history, as after a wrong clock or an earlier release, then opens it again.
+        // The lease always grows. So a node that has closed its history, as after a wrong clock, sees a change and opens it again.
         var error = await catalog.ChangeAsync(state => new(new() { HistoryUntil = Math.Max(until, state.HistoryUntil + 1) }), Deadline);
         return error is null ? new(HistoryStatus.Ok) : new(HistoryStatus.Void, error.Detail);
     }
 
-    /// <summary>A cursor at the present end of each history. A silent node's may turn out to have begun later.</summary>
+    /// <summary>A cursor at the present end of each history. A silent node's position is a guess, which may prove to be a gap.</summary>
     public async Task<HistoryReply> StartAsync(bool isRepository)
     {
         var (ring, now) = (peers.Ring.Snapshot, JournalEntry.NumberAt(peers.Time.GetUtcNow() - ClockError));
@@ -121,18 +122,11 @@ internal sealed class ClusterHistory(
     /// <summary>The histories that answer.</summary>
     private async Task<SortedDictionary<string, JournalReply>> AskAsync(Dictionary<string, JournalPosition?> positions)
     {
-        var (replies, history) = (new SortedDictionary<string, JournalReply>(StringComparer.Ordinal), buckets.Defaults);
-        await Task.WhenAll(
-            positions.Where(each => each.Key == peers.Node || peers.StandingOf(each.Key) < Standing.Silent).Select(AskAsync));
-        return replies;
-
-        async Task AskAsync(KeyValuePair<string, JournalPosition?> node)
-        {
-            var request = new JournalRequest(new(JournalHead.History, history, default), node.Value, "", int.MaxValue);
-            var answers = await peers.AskAllAsync(
-                [node.Key], (IJournalGrain journal) => journal.ReadAsync(request), 2 * peers.Options.ReplicaTimeout,
-                (name, exception) => logger.NotFollowedForBackup(name, exception.Reason()));
-            if (answers.GetValueOrDefault(node.Key) is { Entries: not null } reply) replies[node.Key] = reply;
-        }
+        var history = new WrittenBucket(JournalHead.History, buckets.Defaults, default);
+        var replies = await peers.AskEachAsync(
+            positions.Keys.Where(node => node == peers.Node || peers.StandingOf(node) < Standing.Silent),
+            (IJournalGrain journal, string node) => journal.ReadAsync(new(history, positions[node], "", int.MaxValue)),
+            2 * peers.Options.ReplicaTimeout, (node, exception) => logger.NotFollowedForBackup(node, exception.Reason()));
+        return new(replies.Where(static each => each.Value.Entries is not null).ToDictionary(), StringComparer.Ordinal);
     }
 }

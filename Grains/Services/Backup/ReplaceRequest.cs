@@ -10,7 +10,7 @@ namespace OrleansKv.Backup;
 
 /// <summary>
 /// The body of <see cref="RestoreStep.Compare"/> and <see cref="RestoreStep.Replace"/>: the line <c>replace BUCKET KIND RUN</c>, and
-/// records. A node of an earlier release takes an unknown step for <see cref="RestoreStep.Store"/>. The line makes it refuse the body.
+/// records. Because of that line, <see cref="RestoreStep.Store"/> refuses such a body, and never merges it.
 /// </summary>
 /// <param name="Bucket">The bucket of all keys.</param>
 /// <param name="Kind">What the sender takes the bucket for: see <see cref="KindOf"/>.</param>

@@ -1,3 +1,13 @@
+// A restore merges the records of a backup into the cluster, with the versions that they had. A replace instead gives keys the values of
+// the backup by ordinary writes. These invariants hold:
+//
+// 1. Every request may be sent again, to any node. A repeat changes nothing that the first try has stored.
+// 2. All records of a request are checked before the first is stored. A record that does not fit its bucket is left out and reported.
+// 3. The properties in a request are set before its keys are stored.
+// 4. A restore undoes no later write of a client: plain records are merged as repair merges them, and registers go through their proposers.
+//    Promises, transaction tables and intents of the backup's cluster are never restored.
+// 5. A restore succeeds only when every home replica that was asked has stored the records, and hints are stored for the others.
+
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Access.Clients;
 using OrleansKv.AntiEntropy;

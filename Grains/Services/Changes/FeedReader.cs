@@ -1,3 +1,14 @@
+// The change feed. Each node has a journal of the keys that changed on it. A reader follows all journals, and delivers the present state of
+// each key that they name. Its cursor has a position in each journal. These invariants hold:
+//
+// 1. A position passes an entry only after the key was read from that entry's node, and its state was delivered or is known to the reader.
+//    So a change may be delivered twice, or merged with later ones, but it is not missed.
+// 2. A state is delivered only once a quorum holds it, and a register only once it is chosen. A range without a quorum is the exception:
+//    its keys are delivered provisionally or skipped, and the cursor returns to them when the quorum is back.
+// 3. A new reader notes the end of each journal before it lists the bucket. So it gets the changes that the listing missed.
+// 4. A cursor expires when so many journals have gaps or are gone that a change may be in none of the others.
+// 5. The cursor is the reader's whole state, so any node can serve the next page.
+
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 

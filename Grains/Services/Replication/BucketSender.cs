@@ -1,3 +1,14 @@
+// A link replicates a bucket to another cluster. The source follows the bucket's change feed and sends the records, which LinkReceiver
+// merges at the target. A checkpoint is the source's watermark: the feed's cursor up to which the target has all. These invariants hold:
+//
+// 1. The cursor advances past a page only after the target has stored it, by a write quorum. Invalid records are counted and left out.
+// 2. A batch may arrive twice, late or out of order, since merging is idempotent and commutative, and a register keeps the higher revision.
+//    So two senders, or an old checkpoint, only repeat work.
+// 3. A merge that changes nothing adds no entry to the target's feed. So no record circles between two clusters.
+// 4. The cursor holds for one generation of the target's bucket. If that changes, or the cursor expires, everything is copied again.
+// 5. A range deletion is sent before the records that were written after it, and no tombstone is reaped before an active link has sent it.
+// 6. A linearizable copy takes writes from one link alone, and none from it after a promotion.
+
 using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
 using OrleansKv.Changes;

@@ -16,16 +16,16 @@ internal sealed class LinkReceiver(
         if (buckets.History is null && (batch.Overwrites || batch.Replaces is not null)) return Refused(LinkRules.NeedsLevel);
         if (batch.Kind == BatchKind.Digests) return await AnswerAsync(bucket, batch);
         var clock = sync.Clock;
-        // This node may have missed a change. Of a promotion it must know for sure.
+        // This node may have missed a change of the copy. Above all, it must not store records after a promotion.
         if (table.CopyOf(bucket) is not { Since: null } known || known.Generation != batch.Generation || HasExpired(bucket)
             || !sync.IsConfirmed)
         {
             (var error, clock, _) = await sync.RunAsync();
             if (error is not null) return new(error);
         }
-        else if (batch is { Records: [], History: not null } && await sync.CatchUpAsync() is { } unsure)
+        else if (batch.Records is [] && await sync.CatchUpAsync() is { } unsure)
         {
-            // The source asks whether anything was deleted here. The last release does not, and would send no records after a failure.
+            // An empty batch asks whether anything was deleted here, and only the newest catalog can tell.
             return new(unsure);
         }
 
@@ -38,8 +38,8 @@ internal sealed class LinkReceiver(
     }
 
     /// <summary>
-    /// Digests show names and guessable values. A link that is added again or restored must still compare its read-only copy, and keys
-    /// from the last release may not read. An overwrite could make any linearizable bucket such a copy.
+    /// Whether the batch needs the right to read, because digests show names and guessable values. The comparison that a read-only copy
+    /// requires is exempt, since a link's access key may lack that right. An overwrite is not: it could make any bucket such a copy.
     /// </summary>
     public bool RevealsKeys(string bucket, LinkBatch batch) => batch.Overwrites
         || (batch is { Kind: BatchKind.Digests, Query: not null } && !LinkRules.IsRequiredComparison(table.CopyOf(bucket), batch));
@@ -129,7 +129,7 @@ internal sealed class LinkReceiver(
         if (batch.Deletions is [_, ..] news && await deletions.AdoptAsync(bucket, news) is { } refusal) return new(refusal);
         if (receipt.Report is not { } report) return await MergeAsync(bucket, copy, batch, receipt);
 
-        // A copy that the last release has claimed learns its history now.
+        // The copy notes its source's history after a comparison, or if it was stored without one.
         if (copy.LinkId is not null && (report.State == CopyState.Follows ? copy.History is null : batch.IsCompared))
         {
             if (await sync.StoreAsync(copy with { History = batch.History, State = CopyState.Follows }) is { } error) return new(error);

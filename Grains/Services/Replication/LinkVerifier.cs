@@ -30,9 +30,6 @@ internal sealed class LinkVerifier(
             return new(RequestRules.Invalid("after must be the token 'next' of the page before."));
         try
         {
-            // The last release would take a request for digests for a damaged batch.
-            if (at.TargetHistory is null && (await channel.SendAsync(link, bucket, buckets.DataOf(link, at, null))).Report is null)
-                return new(LinkRules.Refused(LinkRules.NeedsLevel));
             from ??= SlicePlace.Start(Math.Max(ranges, (await channel.AskAsync(link, bucket)).Report!.KeyRanges));
             return new(null) { Page = await VerifyAsync(link, at, from, request) ?? new() { IsBehind = true, Next = from.Write() } };
         }

@@ -2,10 +2,8 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
-using OrleansKv.Membership;
 using OrleansKv.Reaping;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
 using OrleansKv.Transfer;
@@ -13,12 +11,11 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.Replication;
 
-/// <summary>Merges another cluster's records into this one's replicas, by the calls that repair uses.</summary>
+/// <summary>Picks the records of a link's batch that are valid and still needed, and writes them.</summary>
 internal sealed class RecordMerger(
     Peers peers, Registers registers, ReplicationSync sync, ReapingOptions reaping,
     ILogger<ReplicatorGrain> logger)
 {
-    private const int RegistersAtOnce = 256;
     private static readonly long EndOfTime = new DateTimeOffset(4000, 1, 1, 0, 0, 0, default).ToUnixTimeMilliseconds();
 
     /// <summary>An invalid record is counted and left out, so that it does not hold up the others.</summary>
@@ -32,11 +29,13 @@ internal sealed class RecordMerger(
             else valid.Add(record);
         }
 
-        var error = properties.Consistency == Consistency.Linearizable
-            ? await CopyAsync(valid, replaces, properties.N)
-            : await SpreadAsync(await WithoutForgottenAsync(valid), properties);
-        if (error is null) ReplicationMetrics.Records.Add(valid.Count, "received");
-        return (error, batch.Records!.Count - valid.Count);
+        var isLinearizable = properties.Consistency == Consistency.Linearizable;
+        var kept = isLinearizable ? valid : await WithoutForgottenAsync(valid);
+        var writer = new RecordWriter(peers, registers, RecordOrigin.Link, peers.Options.RequestTimeout);
+        if (isLinearizable) await writer.ProposeAsync(CopiesOf(kept, replaces, properties.N));
+        else await writer.MergeAsync(kept.Select(each => (each, properties)));
+        if (writer.Error is null) ReplicationMetrics.Records.Add(valid.Count, "received");
+        return (writer.Error, batch.Records!.Count - valid.Count);
     }
 
     /// <summary>Why a record cannot be stored; null if it can.</summary>
@@ -84,80 +83,15 @@ internal sealed class RecordMerger(
                 : reaping.ConfirmedFor;
     }
 
-    /// <summary>A key without a revision was never written, or fell to a range deletion, which is sent by itself.</summary>
-    private async Task<RequestError?> CopyAsync(List<KeyVersions> records, Dictionary<ObjectKey, long> replaces, int n)
-    {
-        foreach (var some in records.Where(each => each.Set.Siblings[0].Dot.Counter > 0 || replaces.Count > 0).Chunk(RegistersAtOnce))
+    /// <summary>A key without a revision was never written, or fell to a range deletion. Only an overwrite needs such a key.</summary>
+    private static IEnumerable<(ObjectKey, int, RegisterOperation)> CopiesOf(
+        List<KeyVersions> records, Dictionary<ObjectKey, long> replaces, int n) =>
+        from record in records
+        let version = record.Set.Siblings[0]
+        where version.Dot.Counter > 0 || replaces.Count > 0
+        select (record.Key, n, new RegisterOperation(RegisterAction.Copy)
         {
-            var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
-            var results = await Task.WhenAll(
-                some.Select(each => registers.RunAsync(each.Key, n, CopyOf(each.Key, each.Set.Siblings[0]), deadline)));
-            if (results.FirstOrDefault(static result => result.Error is not null).Error is { } failure) return failure;
-        }
-
-        return null;
-
-        RegisterOperation CopyOf(ObjectKey key, VersionedValue version) => new(RegisterAction.Copy)
-        {
-            Amount = replaces.GetValueOrDefault(key),
+            Amount = replaces.GetValueOrDefault(record.Key),
             Restored = new Proposal((long)version.Dot.Counter, version.Written, version.Content, RegisterRecords.Nothing),
-        };
-    }
-
-    private async Task<RequestError?> SpreadAsync(List<KeyVersions> records, BucketProperties bucket)
-    {
-        var table = peers.Replicas;
-        var ranges = records.GroupBy(each => KeySpace.RangeOf(each.Key.Bucket, each.Key.Key, table.Ring.KeyRanges));
-        var errors = await Task.WhenAll(ranges.Select(range => SpreadAsync(
-            table, range.Key, bucket,
-            [.. range.Select(each => new MergeCommand(each.Key, each.Set, bucket.Conflict, table.Ring.VersionOf(range.Key)))])));
-        return errors.FirstOrDefault(static error => error is not null);
-    }
-
-    /// <summary>Needs a write quorum of the range's home replicas, and of both lists while it moves.</summary>
-    private async Task<RequestError?> SpreadAsync(
-        ReplicaTable table, int range, BucketProperties bucket, ImmutableArray<MergeCommand> merges)
-    {
-        var other = table.Ring.LayoutOf(range).OtherSide(merges[0].Key.Bucket, bucket);
-        ImmutableArray<ReplicaReference>[] sides = [table.HomeReplicas(range, bucket.N), table.OtherHomeReplicas(range, other.N)];
-        var homes = sides.SelectMany(static side => side).Select(static home => home.Node).Distinct().ToList();
-        var (stored, trouble) = (new List<string>(), "a node is down");
-        var calls = homes.Where(peers.IsReachable)
-            .ToLookup(node => peers.StandingOf(node) == Standing.Sick, node => StoreAsync(node, merges));
-        await Waits.EndsWithinAsync(Task.WhenAll(calls[false]), peers.Options.ReplicaTimeout, peers.Time);
-        if (!HasQuorum()) await Task.WhenAll(calls[false].Concat(calls[true]));
-
-        // A fallback keeps hints for the others, or else a home replica does.
-        var keepers = table.Ring.LayoutOf(range).PreferenceList.Except(homes).Where(node => peers.StandingOf(node) < Standing.Sick)
-            .Concat(stored);
-        if (stored.Count < homes.Count && keepers.FirstOrDefault() is { } keeper)
-        {
-            var standIn = new StandIn([.. homes.Except(stored)], Math.Max(bucket.N, other.N));
-            var hinting = StoreAsync(keeper, [.. merges.Select(merge => merge with { StandIn = standIn })]);
-            await Waits.EndsWithinAsync(hinting, peers.Options.ReplicaTimeout, peers.Time);
-        }
-
-        return HasQuorum() ? null : new RequestError(KvErrorCode.QuorumNotMet, $"Too few replicas stored the records: {trouble}.");
-
-        bool HasQuorum() => HasEnough(sides[0], bucket) && HasEnough(sides[1], other);
-
-        // With fewer than three replicas, the loss of one leaves no majority. An eventual bucket then counts the fallback, and its own W.
-        bool HasEnough(ImmutableArray<ReplicaReference> side, BucketProperties by)
-        {
-            var w = QuorumArithmetic.Resolve(by.W, by.N);
-            var isSloppy = by.Consistency == Consistency.Eventual && table.Ring.ReplicasOf(by.N) < 3;
-            var needed = isSloppy || by.Consistency == Consistency.Strong ? w : QuorumArithmetic.Majority(by.N);
-            var fallbacks = isSloppy ? stored.Except(homes).Count() : 0;
-            return side.Count(home => stored.Contains(home.Node)) + fallbacks >= Math.Min(needed, side.Length);
-        }
-
-        async Task StoreAsync(string node, ImmutableArray<MergeCommand> commands)
-        {
-            var reply = await Fallible.TryAsync(
-                () => peers.ChannelTo(range, node).StoreAsync(commands, peers.Options.RequestTimeout),
-                reason => trouble = $"node {node}: {reason.TrimEnd('.')}");
-            if (reply?.Refusal == WriteStatus.Stored) stored.Add(node);
-            else if (reply is not null) trouble = $"node {node} answers {reply.Refusal}";
-        }
-    }
+        });
 }

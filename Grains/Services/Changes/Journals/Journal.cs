@@ -1,3 +1,11 @@
+// A journal is one node's log of the changed keys of one bucket. These invariants hold:
+//
+// 1. The numbers of a run's entries rise strictly. Each start of the node begins a new run, so a cursor never mistakes a reused number.
+// 2. An entry is appended before its commit is stored, and is durable no later than that commit.
+// 3. Readers see entries only up to the high watermark, which never falls. Each entry up to it is durable, and its commit has ended. So a
+//    reader that looks the key up finds that state or a later one, unless the commit failed.
+// 4. No entry above the high watermark is trimmed. The head records what was trimmed, so a reader behind that learns of its gap.
+
 using System.Buffers;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.States;
@@ -47,7 +55,7 @@ internal sealed class Journal(JournalStore store, JournalHead head, List<Journal
     public bool IsClosed { get; private set; }
 
     /// <summary>Readers see the entries up to here: they are durable, and their commits have ended. -1 until the run is stored.</summary>
-    public long End
+    public long HighWatermark
     {
         get
         {
@@ -58,7 +66,7 @@ internal sealed class Journal(JournalStore store, JournalHead head, List<Journal
     /// <summary>The number of the last commit that has begun.</summary>
     public long Last => Volatile.Read(ref _last);
 
-    /// <summary>The highest number whose commit has ended. It may be acknowledged while an earlier one still holds the end back.</summary>
+    /// <summary>The highest number whose commit has ended. It may be acknowledged while an earlier one holds the watermark back.</summary>
     public long LastEnded => Volatile.Read(ref _lastEnded);
 
     /// <summary>Up to here, an entry may have the stamp of a state that the replica never stored, or has lost.</summary>
@@ -101,17 +109,17 @@ internal sealed class Journal(JournalStore store, JournalHead head, List<Journal
         }
     }
 
-    /// <summary>See <see cref="UnsureUpTo"/>.</summary>
+    /// <summary>Raises <see cref="UnsureUpTo"/> over all present entries.</summary>
     public void Doubt()
     {
         lock (store.Lock) _unsureUpTo = _last;
     }
 
-    /// <summary>Completes when the end is past a number or has moved, or the journal is closed.</summary>
+    /// <summary>Completes when the high watermark is past a number or has moved, or the journal is closed.</summary>
     public Task WhenPast(long number)
     {
         lock (store.Lock)
-            return IsClosed || End > number ? Task.CompletedTask : (_moved ??= new()).Task;
+            return IsClosed || HighWatermark > number ? Task.CompletedTask : (_moved ??= new()).Task;
     }
 
     /// <summary>The first page with an entry after a number.</summary>
@@ -152,7 +160,7 @@ internal sealed class Journal(JournalStore store, JournalHead head, List<Journal
     {
         lock (store.Lock)
         {
-            var count = Math.Min(Math.Max(IndexAfter(before), pages.Count - (int)(maxBytes / PageBytes)), IndexAfter(End));
+            var count = Math.Min(Math.Max(IndexAfter(before), pages.Count - (int)(maxBytes / PageBytes)), IndexAfter(HighWatermark));
             if (count == 0) return;
             var upTo = pages[count - 1].Last;
             Update(head => head with { TrimmedUpTo = upTo });
@@ -171,7 +179,10 @@ internal sealed class Journal(JournalStore store, JournalHead head, List<Journal
         }
     }
 
-    /// <summary>Adds what the store lacks. The result confirms it, and tells if that was all. Both run under the store's lock.</summary>
+    /// <summary>
+    /// Adds what the store lacks to its next batch. The store calls the result once that is written, and learns from it whether the journal
+    /// has nothing more to store. Both run under the store's lock.
+    /// </summary>
     public Func<bool> Collect(Action<ObjectKey, ImmutableArray<byte>?> add)
     {
         var (taken, last, wasClosed) = (_head, _last, IsClosed);
@@ -180,10 +191,10 @@ internal sealed class Journal(JournalStore store, JournalHead head, List<Journal
         for (var i = IndexAfter(_written); i < pages.Count; i++) add(taken.PageKey(pages[i].After), [.. pages[i].Entries!.WrittenSpan]);
         return () =>
         {
-            var end = End;
+            var before = HighWatermark;
             (_writtenHead, _written) = (taken, Math.Max(_written, last));
             while (_inMemory.Count > PagesInMemory && _inMemory.Peek().Last <= _written) _inMemory.Dequeue().Entries = null;
-            if (End > end) Wake();
+            if (HighWatermark > before) Wake();
             return ReferenceEquals(taken, _head) && last == _last && wasClosed == IsClosed;
         };
     }

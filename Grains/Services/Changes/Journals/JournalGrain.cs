@@ -47,10 +47,10 @@ internal sealed class JournalGrain(
             await buckets.ReadAsync(bucket, peers.Time.GetUtcNow() + peers.Options.ReplicaTimeout);
         if (journals.Find(bucket) is not { } journal) return new(JournalStatus.Off);
         var acknowledged = journal.LastEnded;
-        if (journal.End < 0) _ = store.FlushAsync();
+        if (journal.HighWatermark < 0) _ = store.FlushAsync();
         await WaitAsync(journal, acknowledged - 1, peers.Options.ReplicaTimeout * 0.8);
         if (request.After is { } last && last.Run == journal.Run) await WaitAsync(journal, last.Number, request.Wait);
-        var end = journal.End;
+        var end = journal.HighWatermark;
         if (journal.IsClosed) return new(JournalStatus.Off);
         if (end < 0 || journals.Stopping.IsCompleted) return new(JournalStatus.Unavailable);
         if (request.After is not { } after)
@@ -103,7 +103,7 @@ internal sealed class JournalGrain(
     private async ValueTask WaitAsync(Journal journal, long past, TimeSpan wait)
     {
         var began = peers.Time.GetTimestamp();
-        while (journal.End <= past && !journal.IsClosed && !journals.Stopping.IsCompleted)
+        while (journal.HighWatermark <= past && !journal.IsClosed && !journals.Stopping.IsCompleted)
         {
             if (wait - peers.Time.GetElapsedTime(began) is not { Ticks: > 0 } left) return;
             await Pauses.UntilAsync(journal.WhenPast(past), journals.Stopping, left, peers.Time);
@@ -176,7 +176,7 @@ internal sealed class JournalGrain(
         var (due, numbered) = (journal.PagesDue(now, MaxPages), new HashSet<ObjectKey>());
         foreach (var page in due)
         {
-            var (from, last, end, next) = (page.Due, page.Last, journal.End, long.MaxValue);
+            var (from, last, end, next) = (page.Due, page.Last, journal.HighWatermark, long.MaxValue);
             foreach (var entry in await journal.ReadAsync(page))
             {
                 if (entry.Expiry < from) continue;
