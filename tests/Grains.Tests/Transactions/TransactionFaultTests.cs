@@ -68,8 +68,8 @@ public sealed class TransactionFaultTests(LinearizableCluster cluster) : IClassF
         var (feed, stored) = (_kv.Grains.GetGrain<IChangesGrain>(0), new TaskCompletionSource());
         var since = (await feed.ReadAsync(key.Bucket, new(ChangesRequest.Now), default)).Next;
         var journal = _kv.ServiceOf<NodeJournals>(slow).Find(key.Bucket)!;
-        await Eventually.TrueAsync(() => Task.FromResult(journal.End > journal.Head.Runs[0].After), "the first write is numbered");
-        var end = journal.End;
+        await Eventually.TrueAsync(() => Task.FromResult(journal.HighWatermark > journal.Head.Runs[0].After), "the first write is numbered");
+        var end = journal.HighWatermark;
         cluster.StoreOf(slow).AfterWrite = written => written == key ? stored.Task : Task.CompletedTask;
 
         using var aborted = await PrepareAsync(_kv, (key, Put("staged")), (missing, Put("staged")));
@@ -78,7 +78,7 @@ public sealed class TransactionFaultTests(LinearizableCluster cluster) : IClassF
         stored.SetResult();
         Assert.Empty(await ChangesAsync());
         // Readers skip the repeats of recent entries only.
-        Assert.Equal(end, journal.End);
+        Assert.Equal(end, journal.HighWatermark);
 
         await open.EndAsync();
         Assert.Equal("new"u8.ToArray(), Assert.Single(await ChangesAsync()).Versions.Single().Value);
