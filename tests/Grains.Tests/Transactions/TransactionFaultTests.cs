@@ -68,7 +68,8 @@ public sealed class TransactionFaultTests(LinearizableCluster cluster) : IClassF
         var (feed, stored) = (_kv.Grains.GetGrain<IChangesGrain>(0), new TaskCompletionSource());
         var since = (await feed.ReadAsync(key.Bucket, new(ChangesRequest.Now), default)).Next;
         var journal = _kv.ServiceOf<NodeJournals>(slow).Find(key.Bucket)!;
-        await Eventually.TrueAsync(() => Task.FromResult(journal.HighWatermark > journal.Head.Runs[0].After), "the first write is numbered");
+        await Eventually.TrueAsync(
+            () => Task.FromResult(journal.HighWatermark > journal.Head.Runs[0].After), "the first write is numbered");
         var end = journal.HighWatermark;
         cluster.StoreOf(slow).AfterWrite = written => written == key ? stored.Task : Task.CompletedTask;
 
