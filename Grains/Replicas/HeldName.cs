@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Text;
-using OrleansKv.Storage;
 
 namespace OrleansKv.Listing;
 
@@ -47,38 +46,5 @@ internal readonly record struct HeldName(string Name, uint Digest)
         }
 
         return names;
-    }
-}
-
-/// <summary>A key that replicas have listed.</summary>
-/// <param name="Name">The key.</param>
-/// <param name="HasValue">True when the answers alone show that it has a value: all replicas that have the key hold the same, and that does
-/// not end.</param>
-/// <param name="IsSame">True when all replicas that have the key hold the same.</param>
-internal readonly record struct FoundName(string Name, bool HasValue, bool IsSame);
-
-/// <summary>Joins what replicas have listed of one key range, each in the order of the names.</summary>
-internal static class NameMerge
-{
-    /// <summary>The keys up to the one after which an answer may lack some.</summary>
-    /// <param name="answers">The answers.</param>
-    /// <param name="max">The most keys.</param>
-    /// <param name="isLast">True when there are no more.</param>
-    public static List<FoundName> Of(IEnumerable<HeldNames> answers, int max, out bool isLast)
-    {
-        var lists = answers.Select(static answer => (answer.IsLast, Names: HeldName.Unpack(answer.Keys.AsSpan()))).ToList();
-        var end = lists.Where(static list => !list.IsLast).Select(static list => list.Names[^1].Name).Min(StringComparer.Ordinal);
-        var found = lists.SelectMany(static list => list.Names).Where(held => end is null || string.CompareOrdinal(held.Name, end) <= 0)
-            .GroupBy(static held => held.Name, static held => held.Digest, StringComparer.Ordinal)
-            .OrderBy(static digests => digests.Key, StringComparer.Ordinal).ToList();
-        isLast = end is null && found.Count <= max;
-        return [.. found.Take(max).Select(Found)];
-    }
-
-    private static FoundName Found(IGrouping<string, uint> digests)
-    {
-        var first = digests.First();
-        var isSame = digests.All(digest => digest == first);
-        return new FoundName(digests.Key, isSame && !RecordDigest.MayEnd(first), isSame);
     }
 }

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using OrleansKv.Coordination;
 using OrleansKv.Listing;
 using OrleansKv.Ring;
@@ -6,16 +5,16 @@ using OrleansKv.Storage;
 
 namespace OrleansKv.DataTypes;
 
-/// <summary>A cell that replicas have told of.</summary>
-/// <param name="Cell">What one of them told; its path is the whole one.</param>
-/// <param name="IsSame">Whether all who may know of the cell hold the same.</param>
-/// <param name="IsAtHome">Whether a home replica has told of it.</param>
-/// <param name="Copies">How many replicas have told of it, fallbacks too.</param>
+/// <summary>A cell that replicas have listed.</summary>
+/// <param name="Cell">One of the copies, with its full path.</param>
+/// <param name="IsSame">Whether every home replica that answered has listed it, and all copies are the same.</param>
+/// <param name="IsAtHome">Whether a home replica has listed it.</param>
+/// <param name="Copies">How many replicas have listed it, fallbacks too.</param>
 internal readonly record struct FoundCell(ShownCell Cell, bool IsSame, bool IsAtHome, int Copies);
 
 /// <summary>
-/// Finds the cells of a value, some at a time in the order of their paths. A home replica tells of those that are there only: of what
-/// was removed there may be far more. So one that not all of them tell of may have been removed.
+/// Lists the cells of a value at a quorum, a page at a time in the order of their paths. Home replicas list only live cells, because
+/// tombstones may far outnumber them. So a cell that some of them do not list may have been removed.
 /// </summary>
 /// <param name="peers">The nodes to call.</param>
 /// <param name="target">The value.</param>
@@ -24,19 +23,21 @@ internal readonly record struct FoundCell(ShownCell Cell, bool IsSame, bool IsAt
 /// <param name="size">The most cells that a replica lists at once.</param>
 internal sealed class CellPages(Peers peers, DataTarget target, string prefix, bool withContent, int size = int.MaxValue)
 {
+    private static readonly PageMerge<ShownCell> Merge = new(static cell => cell.Path, static (a, b) => a.IsSameAs(b), IsBetter);
+
     private readonly string _cells = CellNames.PrefixOf(target.Key.Key) + prefix;
     private string? _after;
 
     /// <summary>The time by which cells expire, in Unix milliseconds. It is the same for all pages and replicas.</summary>
     public long At { get; init; } = peers.Time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <summary>Whether home replicas also tell of the cells that were removed or have expired.</summary>
+    /// <summary>Whether home replicas also list the cells that were removed or have expired.</summary>
     public bool WithEnded { get; init; }
 
     /// <summary>True when there are no more.</summary>
     public bool IsLast { get; private set; }
 
-    /// <summary>Those who were asked last; null before.</summary>
+    /// <summary>The replicas of the last page; null before the first.</summary>
     public RangeReplicas? Replicas { get; private set; }
 
     /// <summary>Has the next page begin behind a path. False if the pages so far have reached beyond it.</summary>
@@ -89,45 +90,27 @@ internal sealed class CellPages(Peers peers, DataTarget target, string prefix, b
         }
     }
 
-    private IEnumerable<FoundCell> Join(IReadOnlyList<ReplicaNames> answers)
+    private IEnumerable<FoundCell> Join(List<ReplicaNames> answers)
     {
-        var lists = answers.Select(answer => (answer.IsHome, answer.Names.IsLast, Cells: Read(answer.Names))).ToList();
-        // Behind its last cell, an answer may lack some.
-        var end = lists.Where(static list => !list.IsLast).Select(static list => list.Cells[^1].Path).Min(StringComparer.Ordinal);
-        var found = new Dictionary<string, Known>(StringComparer.Ordinal);
-        foreach (var (isHome, _, cells) in lists)
-        {
-            foreach (var cell in cells)
-            {
-                if (end is not null && string.CompareOrdinal(cell.Path, end) > 0) break;
-                ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(found, cell.Path, out var isKnown);
-                known = new Known(
-                    isKnown && !IsBetter(cell, known.Cell) ? known.Cell : cell,
-                    known.Homes + (isHome ? 1 : 0),
-                    known.Copies + 1,
-                    isKnown ? known.IsSame && known.Cell.IsSameAs(cell) : cell.Digest != 0);
-            }
-        }
-
-        (IsLast, _after) = (end is null, _cells + end);
-        var homes = lists.Count(static list => list.IsHome);
+        var pages = answers.ConvertAll(answer => new SortedPage<ShownCell>(Read(answer.Names), answer.Names.IsLast, answer.IsHome));
+        var (cells, bound) = Merge.Of(pages);
+        (IsLast, _after) = (bound is null, _cells + bound);
+        var homes = answers.Count(static answer => answer.IsHome);
         // Digests do not tell which cells are deleted, so these are read.
         var isSwept = peers.Deletions.FindUnfinished(target.Key) is null;
-        // What fallbacks alone know to have ended is nowhere. Without its content, it may be a cell that has yet to expire.
-        return found.Values.Where(known => known.Homes > 0 || !withContent || !HasEnded(known.Cell)).Select(known => new FoundCell(
-            known.Cell with { Path = prefix + known.Cell.Path }, isSwept && known.IsSame && known.Homes == homes, known.Homes > 0,
-            known.Copies));
+        // A removed or expired cell that only fallbacks list is left out. Without its content, it may be one that has yet to expire.
+        return cells.Values.Where(cell => cell.HomeCopies > 0 || !withContent || !HasEnded(cell.Copy)).Select(cell => new FoundCell(
+            cell.Copy with { Path = prefix + cell.Copy.Path }, isSwept && cell.IsSame && cell.Copy.Digest != 0 && cell.HomeCopies == homes,
+            cell.HomeCopies > 0, cell.Copies));
     }
 
     private List<ShownCell> Read(HeldNames names) => withContent
         ? ShownCell.Unpack(names.Keys)
         : [.. HeldName.Unpack(names.Keys.AsSpan()).Select(held => new ShownCell(held.Name[_cells.Length..], held.Digest, default))];
 
-    /// <summary>That a replica cannot read a cell is to be known, and before one that has ended comes one that has not.</summary>
+    /// <summary>A damaged copy (digest 0) wins, so that the reader learns of it. Next, a live copy wins over one that has ended.</summary>
     private static bool IsBetter(ShownCell cell, ShownCell known) =>
         known.Digest != 0 && (cell.Digest == 0 || (HasEnded(known) && !HasEnded(cell)));
 
     private static bool HasEnded(ShownCell cell) => RecordDigest.MayEnd(cell.Digest) && cell.Shown.IsEmpty;
-
-    private readonly record struct Known(ShownCell Cell, int Homes, int Copies, bool IsSame);
 }

@@ -19,6 +19,10 @@ namespace OrleansKv.Backup;
 /// <summary>
 /// Makes a backup's pages: it reads an interval of hashes or some keys from their holders, and merges the copies. Safe for any grain.
 /// </summary>
+/// <remarks>
+/// A page ends at the lowest hash at which a holder stopped, and all its answers are of one version of the ring. It is no
+/// <c>RangeWalk</c>: it reads every holder and not a quorum, reports a missing quorum as a gap, and leaves the cursor to the tool.
+/// </remarks>
 internal sealed class BackupPages(
     Peers peers, BucketLookup buckets, BucketGroups groups, NodeHistory history, ChosenStates chosen, ILogger<BackupPages> logger)
 {
@@ -74,7 +78,7 @@ internal sealed class BackupPages(
         return PageOf(page, [.. undecided]);
     }
 
-    /// <summary>Null if the page has a state that the cluster has not gone on from.</summary>
+    /// <summary>Null if the page has a register state that is not known to be chosen.</summary>
     private async Task<MergedPage?> ReadChosenAsync(BackupCursor cursor, NodeCut cut)
     {
         // The replicas that a later raise of N has added may not have been filled at the cut.

@@ -15,26 +15,14 @@ internal sealed class FeedListing(Peers peers, LatestStates states, ShownStates 
     public async Task<FeedPage> NextAsync(FeedQuery query, FeedCursor cursor)
     {
         var (range, after, scope) = cursor.Listing!.Value;
-        var (ranges, began, keys, names) = (peers.Ring.Snapshot.KeyRanges, peers.Time.GetTimestamp(), new List<KeyState>(), 0);
-        RequestError? error = null;
-        for (var (atOnce, isOver) = (1, false); range < ranges && !isOver; atOnce = Math.Min(2 * atOnce, MaxRangesAtOnce))
+        var (ranges, began) = (peers.Ring.Snapshot.KeyRanges, peers.Time.GetTimestamp());
+        var walk = new RangeWalk<KeyState>(
+            ranges, (next, from, max) => ListAsync(query, next, from, max), key => query.NameOf(key.Key.Key))
         {
-            var lists = await Task.WhenAll(Enumerable.Range(range, Math.Min(atOnce, ranges - range))
-                .Select((next, i) => ListAsync(query, next, i == 0 ? after : null, query.Limit - names)));
-            foreach (var (failure, found, isLast) in lists)
-            {
-                var taken = found[..Math.Min(found.Count, query.Limit - names)];
-                keys.AddRange(taken);
-                (names, error) = (keys.Count, failure);
-                if (isOver = !isLast || taken.Count < found.Count)
-                {
-                    if (taken is [.., var last]) after = query.NameOf(last.Key.Key);
-                    break;
-                }
-                (range, after) = (range + 1, null);
-            }
-            isOver |= names == query.Limit || peers.Time.GetElapsedTime(began) > peers.Options.RequestTimeout / 4;
-        }
+            Width = (1, MaxRangesAtOnce),
+        };
+        var (keys, end, failed) =
+            await walk.RunAsync(new(range, after), query.Limit, () => peers.Time.GetElapsedTime(began) > peers.Options.RequestTimeout / 4);
 
         var at = states.TimeOf(cursor);
         await states.ReadAsync(query, keys, cursor: null, at);
@@ -43,31 +31,28 @@ internal sealed class FeedListing(Peers peers, LatestStates states, ShownStates 
         {
             if (unread == 0) return new FeedPage(cursor, [], More: true) { Error = FeedErrors.TooFew };
             keys = keys[..unread];
-            (range, after) = (keys[^1].Wanted.Range, keys[^1].Item!.Key);
+            end = new(keys[^1].Wanted.Range, keys[^1].Item!.Key);
         }
 
-        var next = cursor with { Listing = range == ranges ? null : (range, after, scope) };
+        var next = cursor with { Listing = end.Range == ranges ? null : (end.Range, end.After, scope) };
         return new FeedPage(next, [.. keys.Select(static key => key.Item!).Where(static item => !item.IsDeleted)], More: true)
         {
-            Error = error,
+            Error = failed?.Error,
             Oldest = cursor.Began,
         };
     }
 
     /// <summary>The names in a range, with those of tombstones. Of a CRDT that the reader gets whole, one cell stands for all.</summary>
-    public async Task<(RequestError? Error, List<KeyState> Keys, bool IsLast)> ListAsync(
-        FeedQuery query, int range, string? after, int max)
+    public async Task<RangePage<KeyState>> ListAsync(FeedQuery query, int range, string? after, int max)
     {
-        if (query.JoinsCells && query.Prefix.Contains(CellNames.End)) return (null, [], true);
+        if (query.JoinsCells && query.Prefix.Contains(CellNames.End)) return RangePage<KeyState>.Empty;
         var (ring, n) = (peers.Ring.Snapshot, query.Properties.N);
         var replicas = new RangeReplicas(peers, range, n, new(QuorumArithmetic.Majority(n)), isSloppy: false, query.Deadline);
-        var from = query.JoinsCells && after is not null ? CellNames.EndOf(after) : after;
-        await replicas.ListAsync(new(query.Stored, query.Prefix, from, max, replicas.RingVersion, query.JoinsCells), asksFallbacks: true);
-        if (replicas.Missed(FeedErrors.TooFew.Detail) is { } error) return (error, [], false);
+        await replicas.ListNamesAsync(query.Stored, query.Prefix, after, max, isGrouped: query.JoinsCells);
+        if (replicas.Missed(FeedErrors.TooFew.Detail) is { } error) return RangePage<KeyState>.Failed(error);
         var holders = replicas.Answers.Where(static answer => !answer.Names.Keys.IsEmpty).Select(static answer => answer.Node).ToList();
-        var keys = NameMerge.Of(replicas.Answers.Select(static answer => answer.Names), int.MaxValue, out var isLast)
-            .DistinctBy(found => query.NameOf(found.Name))
+        var keys = replicas.MergeNames(int.MaxValue, out var isLast).DistinctBy(found => query.NameOf(found.Name))
             .Select(found => new KeyState((query.Stored, found.Name), range, ring, n) { Sources = [.. holders] }).ToList();
-        return (null, keys, isLast);
+        return new(keys, keys is [.., var last] ? query.NameOf(last.Key.Key) : null, isLast);
     }
 }

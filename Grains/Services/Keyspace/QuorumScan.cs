@@ -10,6 +10,10 @@ namespace OrleansKv.Redis;
 internal readonly record struct FoundKey(long Position, string Name, Liveness State);
 
 /// <summary>Scans a linearizable bucket at a majority of each range's replicas. Null means that some range had none in time.</summary>
+/// <remarks>
+/// A result ends at the lowest position at which a node stopped, and before the first range that lacks a majority. Only replicas that
+/// vote under the caller's version of the ring answer. It is no <c>RangeWalk</c>: the order is by hash, and one message covers many ranges.
+/// </remarks>
 internal sealed class QuorumScan(Peers peers, NodeLinks links, string bucket, int n)
 {
     /// <summary>The most keys of one answer.</summary>

@@ -34,6 +34,8 @@ internal sealed class ListingGrain(IServiceProvider services) : Grain, IListingG
     /// <summary>A page that took longer has waited for a replica, and earns no longer rest.</summary>
     private static readonly TimeSpan LongestPage = TimeSpan.FromMilliseconds(50);
 
+    private static readonly PageMerge<string> BucketNames = new(static name => name, static (_, _) => true);
+
     private static readonly RequestError BadToken =
         RequestRules.Invalid("after must be the token 'next' of the page before, of the same list with the same prefix.");
 
@@ -45,7 +47,7 @@ internal sealed class ListingGrain(IServiceProvider services) : Grain, IListingG
     private readonly DataValues _values = services.GetRequiredService<DataValues>();
     private readonly ForegroundLatency _foreground = services.GetRequiredService<ForegroundLatency>();
 
-    /// <summary>Completes when the next page may be made: the one before has its client already.</summary>
+    /// <summary>Completes when the pause after the last page is over. That page is returned without waiting for it.</summary>
     private Task _next = Task.CompletedTask;
 
     /// <inheritdoc/>
@@ -78,10 +80,6 @@ internal sealed class ListingGrain(IServiceProvider services) : Grain, IListingG
         return page;
     }
 
-    /// <summary>
-    /// Goes through one key range after the other, each in the order of the names. That order is the same on every node, and no change of
-    /// the ring alters it. The work ends between two key ranges when it is cancelled.
-    /// </summary>
     private async Task<ValuePage> MakePageAsync(KeyListRequest request, bool withValues, CancellationToken cancellationToken)
     {
         var (prefix, limit) = (request.Prefix ?? "", request.Limit ?? ListLimits.DefaultPage);
@@ -97,56 +95,24 @@ internal sealed class ListingGrain(IServiceProvider services) : Grain, IListingG
         if (bucket.Error is { } error) return new(error, [], null);
         var listing =
             new RangeListing(_reader, _merges, _values, _registers, request.Bucket, bucket.Properties!, prefix, withValues, deadline);
-        var keys = ImmutableArray.CreateBuilder<ListedKey>();
-        var (range, after) = start;
-        var (bytes, visited, inVain, nodes) = (0L, 0, 0, _peers.Replicas.Ring.Ring.Members.Length);
-        EmptyRanges? empty = null;
-        for (var asked = 1; range < ranges && keys.Count < limit; asked = AskNext(asked, visited, Filled()))
+        var walk = new RangeWalk<ListedKey>(ranges, listing.ListAsync, static listed => listed.Key)
         {
-            cancellationToken.ThrowIfCancellationRequested();
-            var (first, left) = (range, limit - keys.Count);
-            List<int> some = [first, .. Ahead(first + 1).Take(asked - 1)];
-            var pages = await Task.WhenAll(some.Select(next => listing.ListAsync(next, next == first ? after : null, left)));
-            foreach (var (next, page) in some.Zip(pages))
-            {
-                range = next;
-                // What was listed before is good; the next page tells of the failure, if it is still there.
-                if (page.Error is { } why)
-                {
-                    if (keys.Count > 0 || range > start.Range) return Page(range, after);
-                    return page.UpTo is null ? new(why, [], null) : Page(range, page.UpTo) with { Error = why, Keys = [.. page.Keys] };
-                }
+            Width = (1, MaxRangesAtOnce),
+            EstimatesWidth = true,
+            BytesOf = static listed => listed.ValueBytes(),
+            EmptyRanges = (EmptyRanges.CostInRanges(_peers.Replicas.Ring.Ring.Members.Length), listing.FindEmptyRangesAsync),
+        };
+        // A bucket with few keys in many ranges takes several pages rather than one that comes too late.
+        var (keys, next, failed) = await walk.RunAsync(
+            new(start.Range, start.After), limit, () => _peers.Time.GetUtcNow() - began > _peers.Options.RequestTimeout / 4,
+            cancellationToken);
+        // A page that made progress succeeds. The next one reports the failure, if it persists.
+        if (failed is null || keys.Count > 0 || next.Range > start.Range) return new(null, [.. keys], TokenAfter(next.After));
+        // If one value alone has failed, the token lets the client continue behind it.
+        return new(failed.Error, [.. failed.Keys], failed.UpTo is null ? null : TokenAfter(failed.UpTo));
 
-                var taken = Math.Min(page.Keys.Count, limit - keys.Count);
-                keys.AddRange(page.Keys.Take(taken));
-                if (taken < page.Keys.Count) return Page(range, taken == 0 ? after : page.Keys[taken - 1].Key);
-                if (!page.IsLast) return Page(range, page.UpTo);
-                (range, after, visited, inVain) = (range + 1, null, visited + 1, inVain + (page.UpTo is null ? 1 : 0));
-                bytes += page.Keys.Sum(static listed => listed.ValueBytes());
-                if (bytes >= RangeReplicas.MaxBytes) return Page(range, after);
-            }
-
-            // A bucket with few keys in many ranges takes several pages rather than one that comes too late.
-            if (_peers.Time.GetUtcNow() - began > _peers.Options.RequestTimeout / 4) break;
-            // Finding the empty ranges is worth its calls once they have cost as many.
-            if (empty is null && inVain * EmptyRanges.NodesPerRange >= nodes && range < ranges && keys.Count < limit)
-                empty = await listing.FindEmptyRangesAsync();
-            range = Ahead(range).FirstOrDefault(ranges);
-        }
-
-        return Page(range, after);
-
-        IEnumerable<int> Ahead(int from) => Enumerable.Range(from, ranges - from).Where(next => empty?.Contains(next) != true);
-
-        double Filled() => Math.Max((double)keys.Count / limit, (double)bytes / RangeReplicas.MaxBytes);
-
-        ValuePage Page(int range, string? after) =>
-            new(null, keys.DrainToImmutable(), range == ranges ? null : new ListToken(range, after).Write(request.Bucket, prefix));
+        string? TokenAfter(string? name) => next.Range == ranges ? null : new ListToken(next.Range, name).Write(request.Bucket, prefix);
     }
-
-    /// <summary>How many ranges to ask next: about as many as fill the page, going by those before.</summary>
-    private static int AskNext(int asked, int done, double filled) =>
-        filled == 0 ? Math.Min(asked * 2, MaxRangesAtOnce) : (int)Math.Clamp((1 - filled) * done / filled, 1, MaxRangesAtOnce);
 
     /// <summary>A page of the list of buckets. All nodes are asked: a bucket may have keys on any of them.</summary>
     private async Task<NamePage> MakePageAsync(string? after, int limit, CancellationToken cancellationToken)
@@ -171,13 +137,11 @@ internal sealed class ListingGrain(IServiceProvider services) : Grain, IListingG
                 .WaitAsync(cancellationToken);
             foreach (var node in answers.Keys) outcomes[node] = new(node, ReplicaStatus.Ok, null);
             if (Missed(answers.ContainsKey, [.. outcomes.Values]) is { } error) return new(error, [], null);
-            // A node that has more than it could answer may lack some after its last one.
-            var end = answers.Values.Where(static all => all.Length == MostNames).Select(static all => all[^1]).Min(StringComparer.Ordinal);
-            var names = answers.Values.SelectMany(static all => all)
-                .Where(name => (end is null || string.CompareOrdinal(name, end) <= 0) && Caller.MayList(name))
-                .Distinct().Order(StringComparer.Ordinal).ToList();
+            var pages = answers.Values.Select(static all => new SortedPage<string>(all, IsLast: all.Length < MostNames));
+            var (merged, end) = BucketNames.Of([.. pages]);
+            var names = merged.Keys.Where(Caller.MayList).Order(StringComparer.Ordinal).ToList();
             if (end is null && names.Count <= limit) return new(null, [.. names], null);
-            // A token has a name in it: it is never given out for a page without one that the caller may see.
+            // A token contains a name, so it must end at one that the caller may see.
             if (names.Count > 0)
             {
                 names = names[..Math.Min(limit, names.Count)];
@@ -188,11 +152,11 @@ internal sealed class ListingGrain(IServiceProvider services) : Grain, IListingG
         }
     }
 
-    /// <summary>The failure when a key range may have buckets that nobody has named; null when none has.</summary>
+    /// <summary>The error if some key range lacks answers from a majority of its home replicas; otherwise null.</summary>
     private RequestError? Missed(Func<string, bool> hasAnswered, ImmutableArray<ReplicaOutcome> outcomes)
     {
         var ring = _peers.Replicas.Ring;
-        // Buckets whose n is another one were given it: every node knows their names.
+        // The default n is enough: a bucket with another n is in the catalog, which every node has.
         foreach (var range in Enumerable.Range(0, ring.KeyRanges))
         {
             var homes = ring.LayoutOf(range).ReadList.Take(_buckets.Defaults.N).ToList();

@@ -1,7 +1,3 @@
-using System.Buffers.Binary;
-using System.Buffers.Text;
-using System.Text;
-using OrleansKv.AntiEntropy;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
@@ -9,14 +5,6 @@ using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Listing;
-
-/// <summary>Some keys of a key range that have values.</summary>
-/// <param name="Keys">The keys; without versions where only names are wanted. With an error that is about one value alone, its key.</param>
-/// <param name="UpTo">The key up to which the range has been listed: a listed one, or one without a value; null when it has none. With an
-/// error that is about one value alone, the key of that; else null.</param>
-/// <param name="IsLast">True when the range has no more keys.</param>
-/// <param name="Error">Why the range could not be listed; null when it was.</param>
-internal sealed record RangePage(IReadOnlyList<ListedKey> Keys, string? UpTo, bool IsLast, RequestError? Error = null);
 
 /// <summary>
 /// Lists the keys of one bucket, a key range at a time. Replicas answer from their indexes. Keys are read only where the indexes do not
@@ -36,7 +24,7 @@ internal sealed class RangeListing(
     private readonly bool _isTyped = properties.Type is not null;
     private readonly string _held = properties.Type is null ? bucket : CellNames.BucketOf(bucket);
 
-    /// <summary>A list is for all zones: where reads ask one zone only, it takes most of all home replicas.</summary>
+    /// <summary>A listing covers all zones, so a local quorum becomes a majority of all home replicas.</summary>
     private NeededReplicas Needed => properties.R.Kind == QuorumKind.LocalQuorum
         ? new NeededReplicas(QuorumArithmetic.Majority(properties.N))
         : NeededReplicas.Of(properties.R, properties.N);
@@ -44,18 +32,16 @@ internal sealed class RangeListing(
     /// <summary>Whether to list only the keys of which last-write-wins would discard a value.</summary>
     public bool OnlySiblings { get; init; }
 
-    public Task<EmptyRanges> FindEmptyRangesAsync() => EmptyRanges.FindAsync(reader.Peers, _held, properties.N, Needed);
+    public async Task<Predicate<int>> FindEmptyRangesAsync() =>
+        (await EmptyRanges.FindAsync(reader.Peers, _held, properties.N, Needed)).Contains;
 
-    /// <summary>Some keys of a range.</summary>
-    /// <remarks><paramref name="after"/>: the key after which to begin; null: at the first.</remarks>
-    public async Task<RangePage> ListAsync(int range, string? after, int max)
+    /// <summary>The next keys of a range that have values. It retries until the deadline while another attempt may succeed.</summary>
+    public async Task<RangePage<ListedKey>> ListAsync(int range, string? after, int max)
     {
         for (var pause = Retry.First; ; pause = Retry.After(pause))
         {
             var replicas = new RangeReplicas(reader.Peers, range, properties.N, Needed, isSloppy: false, deadline);
-            var from = _isTyped && after is not null ? CellNames.EndOf(after) : after;
-            var request = new HeldNamesRequest(_held, prefix, from, max, replicas.RingVersion, IsGrouped: _isTyped);
-            await replicas.ListAsync(request, asksFallbacks: true);
+            await replicas.ListNamesAsync(_held, prefix, after, max, isGrouped: _isTyped);
             var error = replicas.Missed("Too few home replicas of a key range answered. The listing can go on later with the same token.");
             // A fallback with another ring has not said what it keeps. If a home replica has one, the range may have moved.
             // So the page is made without a replica that refused only if its ring cannot be learned.
@@ -64,26 +50,26 @@ internal sealed class RangeListing(
             if (error is null && await (_isTyped ? ReadDataAsync(replicas, max) : ReadAsync(replicas, max)) is { } page) return page;
             error ??= new RequestError(KvErrorCode.QuorumNotMet,
                 "A replica did not say in time what it holds of keys that it had listed. The listing can go on later.");
-            if (!await replicas.TryPauseForRetryAsync(pause)) return new RangePage([], null, false, error);
+            if (!await replicas.TryPauseForRetryAsync(pause)) return RangePage<ListedKey>.Failed(error);
         }
     }
 
     /// <summary>Indexes do not tell which keys have siblings, or an unfinished deletion has taken, so those are read.</summary>
     private List<FoundName> NamesOf(RangeReplicas replicas, int max, out bool isLast) =>
     [
-        .. NameMerge.Of(replicas.Answers.Select(static answer => answer.Names), max, out isLast).Select(found =>
+        .. replicas.MergeNames(max, out isLast).Select(found =>
             reader.Peers.Deletions.FindUnfinished((_held, found.Name)) is not null ? new(found.Name, HasValue: false, IsSame: false)
             : OnlySiblings ? found with { HasValue = false }
             : found),
     ];
 
     /// <summary>Finds out which of the keys have values; null when a replica does not answer.</summary>
-    private async Task<RangePage?> ReadAsync(RangeReplicas replicas, int max)
+    private async Task<RangePage<ListedKey>?> ReadAsync(RangeReplicas replicas, int max)
     {
         var names = NamesOf(replicas, max, out var isLast);
         var sets = new Dictionary<string, VersionSet>(StringComparer.Ordinal);
         var (end, lost) = (names.Count, new HashSet<string>(StringComparer.Ordinal));
-        // First, where all replicas hold the same, one of them is asked. Then all are: where they differ, and for what that one had lost.
+        // First one replica is read for the keys whose digests agree. Then all are read for the other keys, and for any it has lost.
         foreach (var isOne in (bool[])[true, false])
         {
             var unread = Enumerable.Range(0, end).Where(i => (!isOne || names[i].IsSame) && IsUnread(names[i])).ToList();
@@ -96,7 +82,7 @@ internal sealed class RangeListing(
             && !await registers.TryReadEachAsync(bucket, unsure, properties.N, () => deadline, Take))
             return null;
 
-        // A key that those who listed it no longer have is damaged there, or was forgotten since. An ordinary read tells which.
+        // A listed key that no replica returned is damaged, or has been reaped since. A quorum read tells which.
         for (var i = 0; i < end; i++)
         {
             var name = names[i];
@@ -108,7 +94,7 @@ internal sealed class RangeListing(
             else if (!error.IsLost) return null;
             else if (!withValues) names[i] = name with { HasValue = true };
             else if (i > 0) end = i;
-            else return new RangePage([new ListedKey(name.Name, [])], name.Name, IsLast: false, error);
+            else return new([new ListedKey(name.Name, [])], name.Name, IsLast: false, error);
         }
 
         var (keys, now) = (new List<ListedKey>(end), reader.Peers.Time.GetUtcNow());
@@ -127,7 +113,7 @@ internal sealed class RangeListing(
             }
         }
 
-        return new RangePage(keys, end == 0 ? null : names[end - 1].Name, isLast && end == names.Count);
+        return new(keys, end == 0 ? null : names[end - 1].Name, isLast && end == names.Count);
 
         bool IsUnread(FoundName name) => (withValues || !name.HasValue) && !sets.ContainsKey(name.Name);
 
@@ -142,10 +128,10 @@ internal sealed class RangeListing(
     /// Finds out which values of a data type are there; null when a replica does not answer. Where all replicas name the same cell, and
     /// hold the same of it, the value is there. Else it is read.
     /// </summary>
-    private async Task<RangePage?> ReadDataAsync(RangeReplicas replicas, int max)
+    private async Task<RangePage<ListedKey>?> ReadDataAsync(RangeReplicas replicas, int max)
     {
-        // No key of such a value has a NUL: what begins with one is none.
-        if (prefix.Contains(CellNames.End)) return new RangePage([], null, IsLast: true);
+        // The key of a typed value never has a NUL, so such a prefix matches nothing.
+        if (prefix.Contains(CellNames.End)) return RangePage<ListedKey>.Empty;
         var found = NamesOf(replicas, int.MaxValue, out var isLast)
             .GroupBy(static cell => CellNames.ValueOf(cell.Name).ToString()).ToList();
         if (await FindThereAsync(replicas, found) is not { } there) return null;
@@ -156,9 +142,9 @@ internal sealed class RangeListing(
             foreach (var (value, (error, key)) in some.Zip(listed))
             {
                 // The next page begins with it, and tells of the failure if it is still there.
-                if (error is not null && upTo is not null) return new RangePage(keys, upTo, IsLast: false);
-                if (error?.IsOfValue() == true) return new RangePage([new ListedKey(value.Key, [])], value.Key, IsLast: false, error);
-                if (error is not null) return new RangePage([], null, IsLast: false, error);
+                if (error is not null && upTo is not null) return new(keys, upTo, IsLast: false);
+                if (error?.IsOfValue() == true) return new([new ListedKey(value.Key, [])], value.Key, IsLast: false, error);
+                if (error is not null) return RangePage<ListedKey>.Failed(error);
 
                 if (key is not null) keys.Add(key);
                 bytes += key?.ValueBytes() ?? 0;
@@ -168,12 +154,12 @@ internal sealed class RangeListing(
             if (keys.Count >= max || bytes >= RangeReplicas.MaxBytes) break;
         }
 
-        return new RangePage(keys, upTo, isLast && done == found.Count);
+        return new(keys, upTo, isLast && done == found.Count);
     }
 
     /// <summary>
-    /// The values that are there for sure, where names are enough: all replicas hold the same of a cell, which is one version that does not
-    /// end. Of several, which nobody has joined yet, nothing may be left.
+    /// For a listing of names, the values that certainly exist: the replicas agree on a cell that has one version and no expiry. Siblings
+    /// prove nothing, because they may cancel each other when they are merged.
     /// </summary>
     private async Task<HashSet<string>?> FindThereAsync(RangeReplicas replicas, List<IGrouping<string, FoundName>> found)
     {
@@ -191,7 +177,7 @@ internal sealed class RangeListing(
         if (isThere) return (null, new ListedKey(name, []));
         var target = new DataTarget(new ObjectKey(bucket, name), properties, IsSloppy: true, deadline);
         var (error, value) = await values.ReadAsync(target);
-        // What cannot be read is there.
+        // A value that is damaged or too large still exists.
         if (error is not null) return !withValues && error.IsOfValue() ? (null, new ListedKey(name, [])) : (error, null);
         if (value is null) return (null, null);
         return (null, new ListedKey(name, withValues ? [DataValues.ContentOf(value)] : []));
@@ -210,48 +196,4 @@ internal sealed class RangeListing(
 
         return read;
     }
-}
-
-/// <summary>
-/// Where a listing goes on: after a key of a key range, or at the range's beginning. It names no node, so that it holds whatever becomes of
-/// the ring.
-/// </summary>
-/// <param name="Range">The key range; 0 in the list of buckets.</param>
-/// <param name="After">The last name before; null: at the beginning.</param>
-internal readonly record struct ListToken(int Range, string? After)
-{
-    private const byte Format = 1;
-    private const int Head = 1 + sizeof(uint) + sizeof(int);
-
-    /// <summary>The token as clients get it, for one listing only: they cannot go on by it in another.</summary>
-    public string Write(string bucket, string prefix)
-    {
-        var bytes = new byte[Head + (After is null ? 0 : Encoding.UTF8.GetByteCount(After))];
-        bytes[0] = Format;
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(1), CheckOf(bucket, prefix));
-        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(1 + sizeof(uint)), Range);
-        if (After is not null) Encoding.UTF8.GetBytes(After, bytes.AsSpan(Head));
-        return Base64Url.EncodeToString(bytes);
-    }
-
-    /// <summary>Reads a token; null for one that this listing has not given out.</summary>
-    public static ListToken? Read(string? text, string bucket, string prefix, int ranges)
-    {
-        if (text is null) return new ListToken(0, null);
-        try
-        {
-            var bytes = Base64Url.DecodeFromChars(text);
-            if (bytes.Length < Head) return null;
-            var token = new ListToken(
-                BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(1 + sizeof(uint))),
-                bytes.Length == Head ? null : RequestRules.StrictUtf8.GetString(bytes, Head, bytes.Length - Head));
-            return token.Range >= 0 && token.Range < ranges && token.Write(bucket, prefix) == text ? token : null;
-        }
-        catch (Exception exception) when (exception is FormatException or DecoderFallbackException)
-        {
-            return null;
-        }
-    }
-
-    private uint CheckOf(string bucket, string prefix) => (uint)KeyHash.Of(new ObjectKey(bucket, $"{prefix}\0{Range}\0{After}"));
 }

@@ -90,7 +90,7 @@ internal sealed class BucketDigests(
     {
         for (var failures = 1; ; failures++)
         {
-            var (error, keys, isLast) =
+            var (keys, _, isLast, error) =
                 await listing.ListAsync(query with { Detail = FeedDetail.Records, Deadline = Deadline }, range, after, max);
             if (error is null) return (keys, isLast);
             await PauseAsync(failures);

@@ -195,7 +195,7 @@ public sealed partial class OtherRingTests
     private Task<(RequestError? Error, IEnumerable<FoundCell> Cells)> Cells() =>
         new CellPages(_listing, _target, "", withContent: false).NextAsync();
 
-    private Task<RangePage> List(BucketProperties? bucket = null) =>
+    private Task<RangePage<ListedKey>> List(BucketProperties? bucket = null) =>
         new RangeListing(
             _replicas.Reader with { Peers = _listing }, null!, null!,
             null!, _target.Key.Bucket, bucket ?? _target.Bucket, "", withValues: false, _target.Deadline)

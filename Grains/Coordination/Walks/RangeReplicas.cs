@@ -16,9 +16,8 @@ namespace OrleansKv.Listing;
 internal readonly record struct ReplicaNames(string Node, bool IsHome, HeldNames Names);
 
 /// <summary>
-/// The replicas of one key range that are asked for names: as many home replicas as must answer, the others where one of these is slow or
-/// fails, and before them the fallbacks that may keep something for others. What these hand over in between, the home replicas have. Runs
-/// in the turns of one activation.
+/// One attempt to list a key range at a quorum, under one version of the ring. It asks the fallbacks first, then as many home replicas as
+/// it needs, and hedges with the others if one of those is slow or fails. Runs in the turns of one activation.
 /// </summary>
 /// <param name="peers">The nodes to call.</param>
 /// <param name="range">The key range.</param>
@@ -26,14 +25,13 @@ internal readonly record struct ReplicaNames(string Node, bool IsHome, HeldNames
 /// <param name="needed">How many of them must answer.</param>
 /// <param name="isSloppy">Whether fallbacks count where home replicas cannot be reached.</param>
 /// <param name="deadline">When to give up.</param>
-internal sealed class RangeReplicas(
-    Peers peers, int range, int n, NeededReplicas needed, bool isSloppy, DateTimeOffset deadline)
+internal sealed class RangeReplicas(Peers peers, int range, int n, NeededReplicas needed, bool isSloppy, DateTimeOffset deadline)
 {
-    /// <summary>How much is read of a replica at once, and of values the most that a page has, but for one key.</summary>
+    /// <summary>The most bytes of values in one read of a replica, and in one page. The last key may exceed it.</summary>
     public const int MaxBytes = 1 << 20;
 
-    /// <summary>Home replicas that have not answered after so long are not waited for any more: the others are asked as well.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(100);
+    /// <summary>After this time without a quorum, the other home replicas are asked as well.</summary>
+    private static readonly TimeSpan HedgeDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly ReplicaTable _table = peers.Replicas;
     private readonly List<ReplicaOutcome> _outcomes = [];
@@ -50,7 +48,7 @@ internal sealed class RangeReplicas(
     /// <summary>What they have answered.</summary>
     public List<ReplicaNames> Answers { get; } = [];
 
-    /// <summary>Whether to ask on until the answers also show what is not there.</summary>
+    /// <summary>Whether the answers must also prove that keys are absent, which a replica that may have lost keys cannot.</summary>
     public bool NeedsWitnesses { get; init; } = true;
 
     /// <summary>True if the answers rest on replicas that may have forgotten keys, and another home replica may know more.</summary>
@@ -65,22 +63,22 @@ internal sealed class RangeReplicas(
     private NeededReplicas Needed => needed.Among(Homes, _table);
 
     /// <summary>
-    /// A fallback has only what was written while somebody was away. So it counts beside a home replica, and only while the others cannot
-    /// be asked.
+    /// A fallback holds only hinted writes. So it counts toward a sloppy quorum only beside a home replica, and only if all reachable home
+    /// replicas have answered.
     /// </summary>
     private bool IsEnough => _homesAnswered >= Needed.Count
         || (isSloppy && _homesAnswered > 0 && Answers.Count >= Needed.Count
             && Homes.Where(Counts).Count(home => peers.IsReachable(home.Node)) <= _homesAnswered);
 
-    /// <summary>The failure, in words, when the answers are not enough; null when they are.</summary>
-    /// <param name="detail">The words for too few answers.</param>
-    /// <param name="hasValue">True if the caller has found what it looks for, and tells nobody that something is missing.</param>
+    /// <summary>The error if the answers are no quorum; null if they are.</summary>
+    /// <param name="detail">The message for too few answers.</param>
+    /// <param name="hasValue">True if the caller has found its value, and so needs no proof of absence.</param>
     public RequestError? Missed(string detail, bool hasValue = false) => !IsEnough ? Failure(detail)
         : _isOutgrown ? Failure("The bucket's n has risen during the request. Send it again.")
         : LacksWitnesses && !hasValue ? Failure($"{detail} One that did has a new, damaged or copied store, and may have forgotten keys.")
         : null;
 
-    /// <summary>A failure for which replicas are the reason, in words, with what each of them did.</summary>
+    /// <summary>A quorum error with the outcome of each replica.</summary>
     public RequestError Failure(string detail) =>
         new(KvErrorCode.QuorumNotMet, detail, Needed.Count, _homesAnswered, [.. _outcomes]);
 
@@ -105,11 +103,21 @@ internal sealed class RangeReplicas(
         return true;
     }
 
-    /// <summary>Asks them, and waits until enough home replicas have answered, or each has answered, failed or used up its time.</summary>
-    /// <param name="request">What is wanted. Fallbacks tell also of what is not there any more: others may not know that yet.</param>
-    /// <param name="asksFallbacks">Whether fallbacks are asked in any case, and not only where they count and a home replica is away, or
-    /// was a moment ago.</param>
-    /// <param name="withCells">Whether what readers see of cells is wanted as well.</param>
+    /// <summary>Lists the names of a bucket after a cursor's name, with those that only fallbacks hold.</summary>
+    /// <remarks><paramref name="isGrouped"/>: whether the bucket holds cells, of which one stands for each value.</remarks>
+    public Task ListNamesAsync(string bucket, string prefix, string? after, int max, bool isGrouped) => ListAsync(
+        new(bucket, prefix, isGrouped && after is not null ? CellNames.EndOf(after) : after, max, RingVersion, isGrouped),
+        asksFallbacks: true);
+
+    /// <summary>Merges the answers, as <see cref="NameMerge.Of"/> does.</summary>
+    public List<FoundName> MergeNames(int max, out bool isLast) =>
+        NameMerge.Of(Answers.Select(static answer => answer.Names), max, out isLast);
+
+    /// <summary>Asks the replicas, and waits until a quorum has answered, or each has answered, failed or timed out.</summary>
+    /// <param name="request">What is wanted. Fallbacks always list tombstones too, because the home replicas may lack them.</param>
+    /// <param name="asksFallbacks">Whether to ask fallbacks always. Otherwise only a sloppy quorum does, while a home replica is
+    /// unreachable or may lag.</param>
+    /// <param name="withCells">Whether the contents of cells are wanted as well.</param>
     public async Task ListAsync(HeldNamesRequest request, bool asksFallbacks = false, bool withCells = false)
     {
         if (asksFallbacks || (isSloppy && Homes.Any(home => !peers.IsReachable(home.Node) || peers.MayLag(home))))
@@ -118,14 +126,14 @@ internal sealed class RangeReplicas(
             await Task.WhenAll(keepers.Select(keeper => AskAsync(keeper, request with { OnlyThere = false }, withCells, isHome: false)));
         }
 
-        // One that is merely suspected, or was away a moment ago, is asked where it takes its answer.
+        // A replica that is suspected or may lag comes last, so it is asked only if the quorum needs it.
         var homes = Homes.Where(home => Counts(home) && peers.StandingOf(home.Node) < Standing.Down)
             .OrderByDescending(home => peers.IsReachable(home.Node)).ThenBy(home => home.Calls.MayLag(peers.Time))
             .ThenBy(home => peers.StandingOf(home.Node)).ThenByDescending(home => home.Node == peers.Node)
             .ThenBy(static home => home.Calls.Latency(isLarge: false).Median).ToList();
         foreach (var home in Homes.Where(Counts).Except(homes)) Failed(home.Node, ReplicaStatus.Down, null);
         var asked = homes.Take(Needed.Count).Select(home => AskAsync(home, request, withCells, isHome: true)).ToList();
-        await Waits.EndsWithinAsync(Task.WhenAll(asked), Patience, peers.Time);
+        await Waits.EndsWithinAsync(Task.WhenAll(asked), HedgeDelay, peers.Time);
         // Whoever answers first counts.
         if (NeedsMore) asked.AddRange(homes.Skip(Needed.Count).Select(home => AskAsync(home, request, withCells, isHome: true)));
         while (NeedsMore && asked.Count > 0) asked.Remove(await Task.WhenAny(asked));
@@ -180,7 +188,7 @@ internal sealed class RangeReplicas(
         {
             var names = await CallAsync(replica.Node, grain => withCells ? grain.ListCellsAsync(request) : grain.ListKeysAsync(request));
             if (names.Deletions is { } deletions) peers.Deletions.Learn(deletions);
-            // What is read next is read from those that were in time.
+            // A late answer is dropped: later reads must go to the replicas whose pages were merged.
             if (_isOver) return;
             if (names.Status != ExchangeStatus.Ok)
             {
@@ -208,7 +216,7 @@ internal sealed class RangeReplicas(
         }
         catch (Exception exception)
         {
-            // One that keeps something for others is not waited for again: it is a help where home replicas were away.
+            // The quorum does not depend on a fallback, so its failure is no reason for a retry.
             if (!isHome) return;
             _mayAnswerLater = true;
             Failed(replica.Node, exception is TimeoutException ? ReplicaStatus.TimedOut : ReplicaStatus.Failed, exception.Reason());

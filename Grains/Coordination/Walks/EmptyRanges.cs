@@ -6,10 +6,12 @@ namespace OrleansKv.Listing;
 /// <summary>The key ranges in which a listing would find no key of a bucket. Each is judged by the replicas that it would ask.</summary>
 internal sealed class EmptyRanges(Peers peers, ReplicaTable table, int n, NeededReplicas needed, RangeHolders first, RangeHolders second)
 {
-    /// <summary>A range takes about six calls, and finding these two for each node.</summary>
-    public const int NodesPerRange = 3;
+    private const int NodesPerRange = 3;
 
     private readonly bool _haveAllAnswered = table.Ring.Nodes.All(second.Answered.Contains);
+
+    /// <summary>The cost of the search, in listed ranges. A range takes about six calls, and the search two for each node.</summary>
+    public static int CostInRanges(int nodes) => (nodes + NodesPerRange - 1) / NodesPerRange;
 
     /// <summary>
     /// Asks the nodes twice. Each is a fallback of some ranges and a home replica of others, and home replicas must come last: what a

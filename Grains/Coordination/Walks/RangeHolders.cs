@@ -4,7 +4,7 @@ using OrleansKv.Ring;
 namespace OrleansKv.Listing;
 
 /// <summary>Which nodes may hold keys of each range. It takes one call to a node, and saves those to its empty replicas.</summary>
-/// <param name="Answered">The nodes that have told, by the caller's ring. Of the others nothing is known.</param>
+/// <param name="Answered">The nodes that have answered under the caller's ring. The others may hold any range.</param>
 /// <param name="ByRange">Those of them that may hold keys.</param>
 internal sealed record RangeHolders(IReadOnlySet<string> Answered, ILookup<int, string> ByRange)
 {
