@@ -43,7 +43,7 @@ public sealed class ConfigurationTests(StorageCluster cluster) : IClassFixture<S
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.UseOrleans(silo => silo.UseLocalhostClustering(serviceId: "named")
-            .AddOrleansKvGrainStorageAsDefault(static options => options.Client = "shop")
+            .AddOrleansKvGrainStorageAsDefault(static options => (options.Client, options.AllowStrongBucket) = ("shop", true))
             .Services.AddKeyedSingleton("shop", cluster.Kv.Client));
         using var host = builder.Build();
         var grain = GrainId.Create("inventory", "1");

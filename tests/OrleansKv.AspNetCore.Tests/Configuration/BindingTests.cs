@@ -1,8 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using OrleansKv.Client;
-using OrleansKv.Client.Api.Fakes;
 
 namespace OrleansKv.AspNetCore.Configuration;
 
