@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
 
 namespace OrleansKv.Reaping;

@@ -120,7 +120,7 @@ public sealed class KeyRangeGrainTests : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(Refusals))]
-    internal async Task What_the_store_refuses_is_told_and_reads_and_later_writes_go_on(IOException refusal, WriteStatus status)
+    public async Task What_the_store_refuses_is_told_and_reads_and_later_writes_go_on(IOException refusal, Enum status)
     {
         await WriteAsync("first");
         _store.BeforeWrite = (_, _) => throw refusal;
