@@ -1,3 +1,21 @@
+// A replica is one key range on one node, which Dynamo calls a virtual node. It mints versions, merges those of other replicas, and stores
+// the records of consensus. It runs in the turns of the grain that creates it.
+//
+// Invariants:
+// 1. Every change of a key passes through CommitAsync. It reports the change to the change feed and to the backup history, and tells the
+//    observers only after the store has acknowledged it.
+// 2. A write checks its condition, computes the new version set and queues it in the store within one turn. It builds on the key's newest
+//    set, stored or in flight. So the writes of a key are ordered, yet share a sync. A lock for each key would allow one write per sync.
+// 3. Success is reported only when the store has the set. The write to the store is skipped only for the set that was loaded from it: an
+//    equal set in flight may still fail.
+// 4. Other replicas get a new version before it is durable here only if a crash would start a new epoch. If the store then refuses the
+//    version, the replica starts a new epoch too. Otherwise its next dot would cover the lost one, and merges would drop that as replaced.
+// 5. Nothing is minted after the command's deadline, because the coordinator may have turned to another minter. Nothing is minted beside a
+//    corrupt sibling either.
+// 6. A mint or merge is refused if it carries an older version of the range, or of the bucket's kind, than this node knows. That fences
+//    coordinators that would count a quorum among the wrong replicas.
+// 7. Plain versions and linearizable records never overwrite each other. An accept never lowers the ballot of a readable record.
+
 using System.Runtime.InteropServices;
 using OrleansKv.Catalog;
 using OrleansKv.Consensus;
@@ -11,10 +29,7 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 
-/// <summary>
-/// One key range on one node: a vnode. It runs in the turns of the grain that creates it. A write computes its version set within one turn
-/// from the newest one, stored or in flight. So the turns order the writes of a key, and writes wait for the store together.
-/// </summary>
+/// <summary>One key range on one node.</summary>
 internal sealed partial class Replica(
     KeyRangeId id, IRangeStore store, ReplicaNode node, ReplicaMerging merging, Func<string, bool> hasType, ICommitObserver[] observers,
     ILogger logger)
@@ -66,7 +81,7 @@ internal sealed partial class Replica(
             var current = flight.Newest ?? await LoadAsync(command.Key, flight);
             // A node votes on linearizable keys before it hears of their bucket.
             if (current.IsRegister()) return Refused(WriteStatus.NeedsConsensus);
-            // Looked at last: once the coordinator has given this replica up, it has another one mint the write's dot.
+            // Checked after the last wait: once the coordinator has given this replica up, it asks another to mint.
             if (command.Deadline <= node.Time.GetUtcNow()) return Refused(WriteStatus.DeadlinePassed);
             if (command.KnownDigest is { } digest && RecordCodec.DigestOf(id.Range, command.Key, current) != digest)
                 return Refused(WriteStatus.HoldsOther);
@@ -99,7 +114,7 @@ internal sealed partial class Replica(
             if (minted is null) return Refused(status);
             // Others may have the version by now, and this replica forgets it: no later dot may count as having seen it.
             if (early is { Task.IsCompleted: true }) Counter.Renew(minted.Dot.Actor);
-            // Each refusal would cost another epoch, and keys have room for few.
+            // Stop replying early: each further refusal would cost an epoch, and version vectors have room for few.
             _tellsEarly = false;
             return minted with { Status = status };
         }
@@ -112,7 +127,9 @@ internal sealed partial class Replica(
     /// <summary>Merges in a turn of this replica. It may be called on any thread.</summary>
     public Task<WriteStatus> MergeAsync(MergeCommand command) => MergeAsync(command, superseded: null, changed: null);
 
-    /// <summary>The same, with calls in this replica's turn if a value loses to what it holds, and if the record changes.</summary>
+    /// <summary>
+    /// The same, with callbacks in this replica's turn: if an arriving value is superseded here, and if the record changes.
+    /// </summary>
     public async Task<WriteStatus> MergeAsync(MergeCommand command, Action? superseded, Action? changed)
     {
         await _turns;
@@ -122,7 +139,8 @@ internal sealed partial class Replica(
         var cause = isRepair ? CommitCause.Exchange : CommitCause.Write;
         if (command.Set.IsRegister()) return isRepair ? await AcceptAsync(command.Key, command.Set, cause) : WriteStatus.NeedsConsensus;
         if (node.StateOf(command.Key.Bucket) != BucketState.Plain) return WriteStatus.NeedsConsensus;
-        // Values from before the type are spread as they are, unless their nodes set them aside.
+        // A bucket with a type takes only merges of cells. Plain values from before the type still spread, unless their nodes set them
+        // aside.
         if (hasType(command.Key.Bucket)
             && (command.Conflict != ConflictPolicy.Merge || node.Catalog?.Find(command.Key.Bucket)?.KindSince > 0))
             return WriteStatus.BucketHasType;
@@ -146,7 +164,7 @@ internal sealed partial class Replica(
                 return WriteStatus.MemoryFull;
             var next = VersionSets.Sync(current, command.Set, command.Conflict);
             if (node.LacksSpaceFor(command.Key, current, next, mayUseReserve: !command.IsNewWrite)) return WriteStatus.StoreFull;
-            // What is damaged counts as missing: the merge brings it back.
+            // A set with a corrupt sibling counts as missing. The arriving set replaces it, and the range is refilled.
             if (CarriesDamage(next, command.Set))
             {
                 node.Completeness.Doubt(id.Range);
@@ -202,15 +220,13 @@ internal sealed partial class Replica(
         }
     }
 
-    /// <summary>
-    /// Removes keys, all at once, so that this is durable with one or a few batches of the store; returns of how many it is.
-    /// </summary>
+    /// <summary>Removes keys concurrently, so that they share a few batches of the store. Returns how many were removed.</summary>
     public async Task<int> RemoveAsync(IEnumerable<ObjectKey> keys) =>
         (await Task.WhenAll(keys.Select(key => RemoveAsync(key)))).Count(static isRemoved => isRemoved);
 
     /// <summary>
-    /// Removes what is stored of a key, from this turn on: what comes after it builds on nothing. False when the store did not take it.
-    /// With a ballot, a register that has another one by now stays.
+    /// Removes a key's record. From this turn on, later writes build on an empty set. Returns false if the store refuses, or if a ballot is
+    /// given and the record has another by now.
     /// </summary>
     public async Task<bool> RemoveAsync(ObjectKey key, long? ballot = null)
     {
@@ -262,14 +278,14 @@ internal sealed partial class Replica(
 
         if (!VersionSets.AllowsWrite(current, context, command.Conflict, node.Options))
         {
-            // What was deleted or has expired makes room: nobody can see it, and resolve it.
+            // Deleted and expired siblings make room, since no client can see and resolve them.
             context = context.Union(current.EndedDots(node.Time.GetUtcNow()));
             if (!VersionSets.AllowsWrite(current, context, command.Conflict, node.Options)) return WriteStatus.TooManySiblings;
         }
 
         next = VersionSets.Write(current, dot, content, context, timestamp, command.Conflict, node.Options, command.IsTouch);
         if (command.WriteId is { } writeId) next = WriteReceipts.Add(next, writeId, dot, timestamp, command.Conflict);
-        // What the write replaces may be damaged. What it leaves must not be: it would spread.
+        // The write may replace a corrupt sibling, but must not keep one, because it would spread.
         return CarriesDamage(next, content) ? WriteStatus.StoredContentDamaged : null;
     }
 
@@ -291,7 +307,7 @@ internal sealed partial class Replica(
     }
 
     /// <summary>
-    /// Has a new epoch begin where somebody knows of dots of this replica that it does not remember: its store is an older copy of itself.
+    /// Starts a new epoch if a context has a dot of this replica above its high-water mark. The store must then be an old copy.
     /// </summary>
     private void NoteKnown(CausalContext context)
     {
@@ -303,7 +319,7 @@ internal sealed partial class Replica(
         logger.OlderThanKnown(id, counter.Actor.Epoch);
     }
 
-    /// <summary>Puts into an answer why the store did not take a write. One that has failed for good ends the node.</summary>
+    /// <summary>Maps a store's exception to a status. A store that has failed for good ends the node.</summary>
     private WriteStatus NotStored(IOException exception)
     {
         switch (exception)
@@ -349,7 +365,7 @@ internal sealed partial class Replica(
             flight.Loading = loading = read.AsTask();
         }
 
-        // Whoever continues first sets it; a write that follows at once is what the others must then build on.
+        // The first waiter to resume sets the loaded set. If it writes at once, the other waiters must build on that write.
         var stored = await loading;
         return flight.Newest ?? flight.SetLoaded(stored);
     }

@@ -1,13 +1,25 @@
+// A bucket's kind is its N, its data type and whether it is linearizable. It decides how keys are stored and which quorums count, so it
+// changes only while the bucket has no keys. That takes two changes of the catalog: the first reserves the bucket, and the second applies
+// the new kind or cancels the reservation.
+//
+// Invariants:
+// 1. A replica that knows of the reservation refuses plain writes to the bucket. The nodes are asked for keys under a catalog that has the
+//    reservation, so a node that reports none takes none afterwards.
+// 2. The new kind is applied only if no node reports a key, and fewer than W nodes are absent, apart from those that the operator declares
+//    dead. The absent nodes alone cannot have acknowledged a write with the bucket's W. A bucket gives up its type only if all nodes
+//    answer.
+// 3. While any node is absent, a node that is being refilled counts as absent too: the other may have the last copy of what it has lost.
+// 4. The reservation holds the wanted properties, so any node can end it. A coordinator that crashes does not block the bucket for good.
+//
+// A higher N needs no empty bucket. It is a move of the ring: see BucketRaises.
+
 using OrleansKv.Catalog;
 using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
 
-/// <summary>
-/// Changes the properties of buckets. A change of kind takes two changes of the catalog. The first reserves the bucket, so that replicas
-/// stop taking writes. The second follows when the nodes have said whether they hold keys. Any node can make the second.
-/// </summary>
+/// <summary>Changes the properties of buckets.</summary>
 internal sealed class BucketChanges(
     Peers peers, ClusterCatalog catalog, BucketLookup lookup, HybridLogicalClock clock, CatalogJournal journal, Random random,
     ISiblingSearch siblings, ILogger<ClusterCatalog> logger)
@@ -42,8 +54,8 @@ internal sealed class BucketChanges(
         SetAsync(bucket, Stored(wanted), static _ => false, deadline, expected: expected);
 
     /// <summary>
-    /// Sets properties, unless the bucket has its own and they are to stay. Returns those in force. If the bucket has others than the
-    /// expected ones, it returns those together with an error.
+    /// Sets a bucket's properties, unless it already has some that the predicate keeps. Returns those in force. If they differ from the
+    /// expected ones, it returns them with an error.
     /// </summary>
     public async Task<BucketResult> SetAsync(
         string bucket, BucketProperties asked, Func<BucketEntry, bool> stays, DateTimeOffset deadline, long? written = null,
@@ -102,7 +114,7 @@ internal sealed class BucketChanges(
         return new(error, error is null || error == CatalogRules.Raced ? lookup.PropertiesOf(bucket) : null);
     }
 
-    /// <summary>Ends the reservations that their coordinators have left. For one caller at a time.</summary>
+    /// <summary>Ends the reservations that their coordinators have abandoned. For one caller at a time.</summary>
     public async Task EndOldReservationsAsync()
     {
         var (state, before) = (peers.Catalog.State, _looked);
@@ -117,7 +129,7 @@ internal sealed class BucketChanges(
     }
 
     /// <summary>
-    /// Asks all nodes for keys of a bucket, since any may keep some for others. It does not wait for silent nodes that it can do without.
+    /// Asks all nodes for keys of a bucket, since any may hold hints. It does not wait for silent nodes that it can do without.
     /// </summary>
     public async Task<(bool HasKeys, List<string> Absent)> FindKeysAsync(
         string bucket, Func<List<string>, bool> mayBeAbsent, DateTimeOffset deadline)

@@ -1,3 +1,19 @@
+// The catalog is a replicated state machine for the cluster's metadata. RingAgreement orders its changes, CatalogJournal stores them, and
+// each node serves requests from its own copy without a message.
+//
+// Invariants:
+// 1. A node applies only chosen changes, in order and without a gap, or a newer snapshot. Applying is deterministic, so nodes with the same
+//    version have the same catalog.
+// 2. A rule runs on the latest catalog, including the earlier changes of its batch, and its change is proposed as the successor of exactly
+//    that version. If the proposal fails, the rule runs again, possibly on a catalog that has its change after all.
+// 3. A change is acknowledged only when a majority of the members has stored it as chosen. A request that times out after its change was
+//    proposed has an unknown outcome.
+// 4. A successful SyncAsync finds every change that was acknowledged before it began. It hears from a majority, and from half of the
+//    members as witnesses: nodes that have forgotten no change. Answers from all members suffice too.
+// 5. Without SyncAsync, a node's copy may be stale. The protocols that cannot bear that carry a version of the catalog in their calls.
+// 6. Only a node that most others have met, or that imports older metadata, begins the first catalog. So nodes with new disks cannot begin
+//    a second one on their own.
+
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.Identity;
@@ -88,7 +104,7 @@ internal sealed class ClusterCatalog(
         ? await DecideAsync(state => peers.Catalog.AwaitsImport ? NotKnown.NotDone() : rule(state), deadline)
         : NotKnown.NotDone();
 
-    /// <summary>The same without waiting for the import, which is made with it.</summary>
+    /// <summary>The same without waiting for the import of older metadata, which itself uses this method.</summary>
     public Task<RequestError?> DecideAsync(Func<CatalogState, Ruling> rule, DateTimeOffset deadline) => InTurnAsync(async () =>
     {
         var request = new Request(rule, deadline);
@@ -102,7 +118,7 @@ internal sealed class ClusterCatalog(
         return request.Failure(new(KvErrorCode.QuorumNotMet, reason));
     });
 
-    /// <summary>What those of the nodes that answer say of themselves.</summary>
+    /// <summary>Asks nodes to introduce themselves. Those that do not answer are left out.</summary>
     public Task<Dictionary<string, NodeIntroduction>> IntroductionsOfAsync(IEnumerable<string> nodes) => peers.AskAllAsync(
         nodes, static (IRingAgreementGrain node) => node.IntroduceAsync(), peers.Options.ReplicaTimeout,
         (node, exception) => logger.CatalogNotSynced(node, exception.Reason()));

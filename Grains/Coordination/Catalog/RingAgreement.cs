@@ -1,3 +1,22 @@
+// The ring and the catalog change by one sequence of decrees. Each is an instance of single-decree Paxos (Lamport, "Paxos Made Simple",
+// section 2), whose acceptors are the members of the state before it. A node is acceptor, proposer and learner.
+//
+// Invariants:
+// 1. At most one successor of a state is chosen. A proposer needs promises from a majority, proposes the accepted value with the highest
+//    ballot among them if there is one, and needs a majority to accept it.
+// 2. An acceptor stores its promise and its accepted value before it answers. It promises each ballot only once, because a proposer that
+//    has restarted may use the same ballot for another value.
+// 3. An acceptor votes only on the successor of its newest state, and only when it has stored all earlier changes of the catalog. So a
+//    majority has stored each change before the next is chosen.
+// 4. An acceptor that may have forgotten votes does not count toward a majority. It counts if all members vote, because the proposer then
+//    sees every vote that is left.
+// 5. A learner only moves to later states, and refuses the catalog of another cluster. The exception is the unused catalog of a lone
+//    founder that has lost its disk, which is discarded.
+// 6. A proposal that timed out may still be chosen. An acceptor whose accepted value stays undecided proposes it again.
+//
+// Two exceptions give up safety so that a cluster can be repaired. A copied or damaged store counts in a proposal for the ring, unless its
+// peers know that it is old. And a recovery is decided by all survivors in place of a majority.
+
 using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
@@ -8,21 +27,17 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.Ring;
 
-/// <summary>
-/// Has the nodes agree on one sequence of changes to the ring and the catalog. Each is one decree of Paxos (Lamport, "Paxos Made Simple",
-/// section 2), decided by a majority of the members before it. A member votes only when it has stored all earlier changes.
-/// This is a node's part as acceptor, proposer and learner. Used from the turns of the ring grain.
-/// </summary>
+/// <summary>A node's part as acceptor, proposer and learner. Used in the turns of the ring grain.</summary>
 internal sealed class RingAgreement(
     RingJournal journal, CatalogJournal catalog, CurrentRing ring, Peers peers, RangeCompleteness completeness, Random random,
     NodeIdentity identity, ILogger logger)
 {
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>So long a proposer is left alone.</summary>
+    /// <summary>How long an acceptor waits at least before it finishes another node's proposal.</summary>
     private static readonly TimeSpan LongestProposal = TimeSpan.FromSeconds(3);
 
-    /// <summary>Of its own: how often the node proposes then does not change what anybody else draws.</summary>
+    /// <summary>A separate generator, so that the number of proposals does not change the random numbers of other parts.</summary>
     private readonly Random _random = new(random.Next());
 
     private long _round;
@@ -35,10 +50,10 @@ internal sealed class RingAgreement(
     /// <inheritdoc cref="RingJournal.DurableIdentity"/>
     public string? Identity => journal.DurableIdentity;
 
-    /// <summary>The version of the catalog that the node goes by after a restart as well.</summary>
+    /// <summary>The catalog's version that is durable on this node.</summary>
     public long StoredCatalog => catalog.StoredVersion;
 
-    /// <summary>Takes a state that was decided, if it is newer; true when it is durable then, or was no news.</summary>
+    /// <summary>The learner: adopts a chosen state if it is newer. Returns true once the node has stored it or a later one.</summary>
     /// <exception cref="InvalidOperationException">The state is of another cluster with the same name.</exception>
     public async Task<bool> LearnAsync(RingState state, params ImmutableArray<CatalogRecord> records)
     {
@@ -93,7 +108,7 @@ internal sealed class RingAgreement(
         return news;
     }
 
-    /// <summary>Keeps what has not been kept yet: a state that the store did not take, and what tells the data directory from others.</summary>
+    /// <summary>Stores what is not durable yet: a state whose write has failed, and the data directory's identity.</summary>
     public async Task KeepAsync()
     {
         // The record holds the last change itself.
@@ -103,7 +118,9 @@ internal sealed class RingAgreement(
         await LearnAsync(State);
     }
 
-    /// <summary>Has what this node accepted decided, when whoever proposed it does not seem to go on: it may be decided already, and known to nobody.</summary>
+    /// <summary>
+    /// Proposes this node's accepted value again if its proposer seems to have stopped. It may be chosen without any learner knowing.
+    /// </summary>
     public async Task FinishAsync(DateTimeOffset deadline)
     {
         var now = peers.Time.GetElapsedTime(0);
@@ -115,8 +132,8 @@ internal sealed class RingAgreement(
     }
 
     /// <summary>
-    /// Promises to accept nothing of a lower rank for the version after a state; with a proposal, accepts that too. Refuses when a higher rank
-    /// has its promise.
+    /// The acceptor: promises a ballot for the successor of a state, and accepts the proposal if there is one. It refuses if it has
+    /// promised a higher ballot.
     /// </summary>
     public async Task<RingVote> VoteAsync(RingState state, RingBallot ballot, RingState? proposal)
     {
@@ -133,16 +150,20 @@ internal sealed class RingAgreement(
         if (Compare(ballot, journal.Record.Promised) < (proposal is null ? 1 : 0)) return Vote(isGiven: false);
         var promised = journal.Record with { Promised = ballot };
         journal.Change(proposal is null ? promised : promised with { AcceptedBallot = ballot, Accepted = proposal });
-        // As of now: what others have it accept while the store is at work is no part of this promise.
+        // Build the vote before the wait for the store. What the node accepts during that wait is no part of this promise.
         var doubt = DoubtOf(member);
         var vote = Vote(isGiven: doubt is null) with { Refusal = doubt, IsUnsure = completeness.IsUnsure || doubt is not null };
         return await journal.SaveAsync() ? vote : vote with { IsGiven = false, IsUnsure = false, Refusal = "its store did not take it" };
     }
 
-    /// <summary>Has the ring change, and returns its state then.</summary>
-    /// <param name="change">Makes the next state out of the present one; the same one where nothing is to change. Run again when others have changed the ring meanwhile.</param>
+    /// <summary>Changes the ring, and returns the resulting state.</summary>
+    /// <param name="change">
+    /// Computes the next state, or returns the present one if nothing is to change. It runs again after each failed attempt.
+    /// </param>
     /// <param name="deadline">When to give up.</param>
-    /// <exception cref="RingChangeRefusedException">The change cannot be made, or not be decided in time: then it may still be.</exception>
+    /// <exception cref="RingChangeRefusedException">
+    /// The change is invalid, or was not decided in time. In the second case it may still be chosen.
+    /// </exception>
     public async Task<RingState> ChangeAsync(Func<RingSnapshot, RingState> change, DateTimeOffset deadline)
     {
         while (true)
@@ -169,7 +190,7 @@ internal sealed class RingAgreement(
         return isDecided;
     }
 
-    /// <summary>Tells all nodes of a state; those that do not hear it now hear of it by gossip.</summary>
+    /// <summary>Sends a chosen state to all learners. Those that miss it catch up through gossip.</summary>
     private void Spread(RingState state) => _ = peers.AskAllAsync(
         ring.Snapshot.Nodes.Union(state.Former.Where(static former => !former.WasRemoved).Select(static former => former.Node))
             .Where(other => other != peers.Node),
@@ -177,14 +198,16 @@ internal sealed class RingAgreement(
         peers.Options.ReplicaTimeout,
         (other, exception) => logger.RingNotTold(other, exception.Reason()));
 
-    /// <summary>One attempt; returns what was decided and all are told, the proposal or another, or null for nothing.</summary>
+    /// <summary>
+    /// Runs both phases with one ballot. Returns the chosen value, which may be another proposer's; null if none is known to be chosen.
+    /// </summary>
     private async Task<RingState?> TryDecideAsync(
         RingState state, RingState proposal, DateTimeOffset deadline, params ImmutableArray<string> dead)
     {
         var ballot = new RingBallot(_round = Math.Max(_round, journal.Record.Promised?.Round ?? 0) + 1, peers.Node);
         var isOfRing = proposal.Version > state.Version;
         if (await AskAsync(state, isOfRing, dead, voter => voter.PromiseAsync(state, ballot), deadline) is not { } given) return null;
-        // What some may have accepted already must be decided before anything else can.
+        // The accepted value with the highest ballot may already be chosen, so it replaces the own proposal.
         if (given.Where(static vote => vote.Accepted is not null).MaxBy(static vote => vote.AcceptedBallot, Comparer<RingBallot?>.Create(Compare)) is { Accepted: { } accepted }) proposal = accepted;
         if (await AskAsync(state, isOfRing, dead, voter => voter.AcceptAsync(state, ballot, proposal), deadline) is null) return null;
         var storing = LearnAsync(proposal);
@@ -218,12 +241,12 @@ internal sealed class RingAgreement(
             }
             catch (Exception exception)
             {
-                // Nobody needs the vote of one that is late.
+                // A missing vote is worth a warning only while a change of the ring still waits for it.
                 if (isOfRing && !most.Task.IsCompleted && peers.RoleOf(voter) < RoleRank.Resigned) logger.NoVote(voter, exception.Reason());
                 else logger.CatalogNotSynced(voter, exception.Reason());
             }
         })));
-        // The answers tell of others' proposals, too.
+        // The next ballot must exceed every promise that the votes report.
         _round = Math.Max(_round, votes.Max(static vote => vote.Promised?.Round) ?? 0);
         if (votes.Find(static vote => vote.Newer is not null) is { Newer: { } newer }) await LearnAsync(newer);
         return State.IsAfter(state) || !IsQuorum() ? null : votes.FindAll(IsCast);

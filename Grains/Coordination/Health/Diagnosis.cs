@@ -1,12 +1,20 @@
+// The diagnosis finds gray failures (Huang et al., "Gray Failure", section 3): a node that answers, but much more slowly than its
+// neighbors. The node knows its disk best, and only its neighbors see its pauses and its network.
+//
+// Invariants:
+// 1. Only the node itself decides that it is sick. If each coordinator decided, they would choose different minters and proposers.
+// 2. Every limit is relative to the neighbors, so a cluster that is slow as a whole has no sick node. A slow disk is not judged while too
+//    few neighbors report on theirs.
+// 3. A node becomes sick only after three bad periods among the last five. For its network or its pauses, at least two neighbors, and most
+//    of those that probe it, must agree: a single one may be at fault itself.
+// 4. More load than the neighbors have excuses a well node, whose roles would take that load to the next one. It never heals a sick node.
+// 5. A node returns only after ReturnAfter without repeated bad periods. A relapse doubles that wait, up to 32 times, so roles do not flap.
+
 using System.Numerics;
 
 namespace OrleansKv.Membership;
 
-/// <summary>
-/// Decides whether a node is sick: much slower than its neighbors, for some periods. The node knows its disk best, and only its neighbors
-/// see its pauses and its network (Huang et al., "Gray Failure", section 3). All judgments are relative, so a cluster that is slow as a
-/// whole has no sick node. Pure: times are arguments, counted from the node's start.
-/// </summary>
+/// <summary>Decides whether this node is sick. Times are arguments, counted from the node's start.</summary>
 internal sealed class Diagnosis(HealthOptions options)
 {
     private const int NetworkFactor = 3, DiskFactor = 4, WarmUpFactor = 10, LongestReturn = 32;
@@ -82,7 +90,7 @@ internal sealed class Diagnosis(HealthOptions options)
         _evidence[cause].Add(own > (usual * DiskFactor) + margin, own ?? default, usual);
     }
 
-    /// <summary>Each neighbor is heard by itself: one in the node's own region finds it near, whatever the others find.</summary>
+    /// <summary>Judges each neighbor's probes separately: one in the node's own region finds it near, whatever the others find.</summary>
     private void JudgeNetwork(TimeSpan margin)
     {
         var heard = _findings.OrderBy(static each => each.Finding.RoundTrip)
@@ -141,7 +149,7 @@ internal sealed class Diagnosis(HealthOptions options)
         }
     }
 
-    /// <summary>In which of the last five periods something was so; the latest is the lowest bit.</summary>
+    /// <summary>One bit for each of the last five periods. The latest is the lowest.</summary>
     private readonly record struct Periods(uint Bits)
     {
         public int Count => BitOperations.PopCount(Bits);

@@ -1,3 +1,20 @@
+// The quorum read of Dynamo (DeCandia et al., 2007, sections 4.5 and 5). It asks all home replicas of a key, merges their answers once R
+// have come, and repairs stale replicas in the background. NarrowRead first tries with only R replicas.
+//
+// Invariants:
+// 1. The result is the merge of at least R answers, requested under one version of the range, without what range tombstones have deleted.
+//    No answer is chosen over another, so the order in which they arrive does not matter.
+// 2. A strict read counts only home replicas that have all that they ever acknowledged, and so none that is being refilled. With R + W > N,
+//    it therefore sees every write that a strict quorum acknowledged before the read began.
+// 3. A sloppy read uses the answers of fallbacks and of home replicas that were recently away. But it waits for the other home replicas
+//    until R of them have answered, or none is left. A hedged request counts like a home replica, if its fallback has the key.
+// 4. Only R home replicas can establish that a key has no record, because a fallback lacks most keys. If some of them were recently away,
+//    the read also asks the fallbacks, and then the home replicas again: a hint may have been handed off in between.
+// 5. An answer that fails its checksum counts toward no quorum. In a digest read, a version whose value no replica delivers fails the read,
+//    which never returns an older version instead.
+// 6. Read repair only merges, so it cannot undo a write. The client does not wait for it, and a later read may still return an older
+//    version of a write that has not reached its quorum.
+
 using System.Runtime.InteropServices;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
@@ -7,10 +24,8 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Coordination;
 
 /// <summary>
-/// One read of a key's home replicas: all are asked at once, of large values one for the value and the others for digests; the answers so far are joined
-/// when the quorum is met, and stale replicas are repaired when every one has answered, failed or used up its time (DeCandia et al., "Dynamo",
-/// sections 4.5 and 5). In a sloppy quorum, fallbacks are asked in place of those that cannot be reached, and one in addition to those
-/// that are slow. Runs in the turns of one coordinator activation.
+/// Coordinates one read. For a large value, one replica sends the value and the others send digests. It runs in the turns of one
+/// coordinator activation.
 /// </summary>
 internal sealed partial class QuorumRead
 {
@@ -46,7 +61,7 @@ internal sealed partial class QuorumRead
         _isLarge = reader.ValueSizes.Find(_position) >= peers.Options.DigestReadFromBytes;
         _homes = table.HomeReplicas(range, target.Bucket.N);
         _answers = new ReadAnswers(_homes.Length, target.Bucket.Conflict);
-        // Those that never got the write answer as soon as a home replica that has it, and would make a quorum without it.
+        // Fallbacks and lagging replicas that lack a write answer as fast as a replica that has it, and must not form a quorum without it.
         Quorum = new Quorum(table, target.R, _homes, []) { WaitsForHomes = true, Lagging = isSloppy && table.MayMissWrites(target) ? Lagging() : 0 };
         if (isSloppy) _fallbacks = new FallbackList(peers, table, range, _homes, target.Deadline, Quorum.IsLocal);
         if (ChooseSource() is >= 0 and var source)
@@ -56,15 +71,15 @@ internal sealed partial class QuorumRead
     public Quorum Quorum { get; }
 
     /// <summary>
-    /// True when another try may meet the quorum: a strict read met a replica that may lack what its node once acknowledged,
-    /// or home replicas were slow or failed where nobody else knows the key.
+    /// True if a retry may meet the quorum: a strict read met a replica that is being refilled, or no answer had the key while home
+    /// replicas were slow or failed.
     /// </summary>
     public bool MetIncomplete { get; private set; }
 
     /// <summary>
-    /// Reads, and waits for the quorum. That there is nothing, home replicas alone can say: where too few of them answered in
-    /// time, the read is tried again until the deadline. Where the quorum is missed because replicas are being filled, it is tried again until the deadline: a node that is merely new knows within moments that it
-    /// lacks nothing. Where it is missed because replicas go by another ring, it is tried again by that.
+    /// Reads, and waits for the quorum. It retries until the deadline if too few home replicas have confirmed that the key is missing, or
+    /// if replicas are being refilled: a new node soon learns that it lacks nothing. If replicas have another ring, it retries under the
+    /// newer one.
     /// </summary>
     public static async Task<(RequestError? Error, VersionSet? Set)> RunAsync(
         QuorumReader reader, DataTarget target, bool isForCondition = false)
@@ -99,7 +114,7 @@ internal sealed partial class QuorumRead
                 if (read.IsKnownToBeNothing)
                 {
                     if (haveKeepersSpoken || !read.MayLackWhatOthersKeep) return (null, joined);
-                    // What is handed over between the two answers, the next look at the home replicas finds.
+                    // A hint may be handed off before its fallback answers. The next attempt finds it on the home replicas.
                     haveKeepersSpoken = true;
                     if (await read.AskKeepersAsync() is { IsNothing: false } kept) return (null, kept);
                     continue;
@@ -113,7 +128,7 @@ internal sealed partial class QuorumRead
             }
 
             if (read._damagedHomes > 0 && await read.IsLostAsync()) return (RequestError.Lost, null);
-            // What the attempt before met says more than that the deadline cut this one off.
+            // The previous attempt's outcomes tell the client more than those of an attempt that the deadline cut off.
             if (error.Code == KvErrorCode.DeadlineExceeded) return (missed is null || read.Quorum.IsMet ? error : missed with { Code = error.Code, Detail = error.Detail }, null);
             if (read._refusals is { } refusals && await refusals.IsRingLearnedAsync() && peers.Time.GetUtcNow() < deadline)
             {
@@ -149,7 +164,7 @@ internal sealed partial class QuorumRead
         return read;
     }
 
-    /// <summary>Waits for the quorum, and for the values of what its replicas know; null when they are here.</summary>
+    /// <summary>Waits for the quorum and, in a digest read, for the values. Returns null on success.</summary>
     public async ValueTask<RequestError?> WaitAsync()
     {
         var began = _peers.Time.GetTimestamp();
@@ -170,9 +185,8 @@ internal sealed partial class QuorumRead
     }
 
     /// <summary>
-    /// The home replica to ask for its value where the others are asked for digests: the one that lately answered soonest. -1 where all are asked for
-    /// values: while the value is small as far as is known, and while nobody knows how soon replicas answer, for then nobody knows when one is slow. For a local quorum
-    /// it is one in the zone.
+    /// The home replica that sends the value in a digest read: the fastest of the best standing, and for a local quorum one in the zone.
+    /// Returns -1 if all are to send values: the value is not known to be large, or no latencies are known by which to call a replica slow.
     /// </summary>
     private int ChooseSource()
     {
@@ -224,7 +238,7 @@ internal sealed partial class QuorumRead
         return lagging;
     }
 
-    /// <summary>Has the next fallback take the place of a replica that is given up. Writes may have gone to one, too.</summary>
+    /// <summary>Replaces a replica that is given up by the next fallback, and notes that it may be missing writes too.</summary>
     private void StandIn(int replica)
     {
         if (_fallbacks is not null && replica < _homes.Length) _homes[replica].Calls.StandIn(_peers.Time);
@@ -234,7 +248,8 @@ internal sealed partial class QuorumRead
     /// <summary>Asks the next fallback in place of a replica, if there is one and time for it.</summary>
     private void AskInstead(int replica)
     {
-        // The hedge counts for one that does, and cannot for one of another zone. Where it fails itself, it stood for nobody.
+        // The hedged request replaces the failed replica, unless that is of a zone that does not count. If the hedge itself has failed,
+        // nothing needs replacing.
         if (_hedge >= 0 && (replica == _hedge || Quorum.Counts(replica)))
         {
             if (_isHedgeEmpty) Quorum.Succeeded(_hedge);
@@ -253,7 +268,7 @@ internal sealed partial class QuorumRead
         try
         {
             var call = forDigest ? target.ReadDigestAsync(_target.Key, _ringVersion) : target.ReadAsync(_target.Key, _ringVersion);
-            // The time of those that are asked first is kept for all of them together.
+            // The first replicas share one timeout, and one that is asked later gets its own.
             var counted = target.Calls.Unanswered.CountAsync(call);
             var reply = isLate ? await counted.WaitAsync(Waits.Replica(_peers, _target.Deadline), _peers.Time) : await counted;
             var isLarge = reply.Set?.ValueBytes() >= _peers.Options.DigestReadFromBytes && !forDigest;
@@ -287,7 +302,7 @@ internal sealed partial class QuorumRead
                 MetIncomplete = true;
                 Quorum.Close(replica, ReplicaStatus.Refused, "The replica's node is being filled by the others because its disk was lost, or cannot rule out yet that it was.");
                 break;
-            // Replicas in one process share their version sets: what was checked once need not be checked again. A digest was checked where it was made.
+            // Replicas in one process share their version sets, so each is verified once. A digest was verified by its sender.
             case ReadStatus.Found when isDigest || _answers.Has(reply.Set!) || reply.Set!.Verify():
                 _answers.Keep(replica, reply.Set!, isDigest);
                 Quorum.Succeeded(replica, isHedge: replica == _hedged);
@@ -302,7 +317,7 @@ internal sealed partial class QuorumRead
                 Quorum.Close(replica, ReplicaStatus.Refused, "The replica has another ring.");
                 break;
             default:
-                // Damaged there or on the way: it counts as missing, and gets back what the others hold.
+                // The value was corrupted on the replica or in transit. It counts toward no quorum, and read repair replaces it.
                 _answers.Keep(replica, VersionSet.Empty);
                 if (replica < _homes.Length) (_damaged, _damagedHomes) = (replica, _damagedHomes + 1);
                 AskInstead(replica);
@@ -310,7 +325,7 @@ internal sealed partial class QuorumRead
                 break;
         }
 
-        // No home replica is left whose place it could take.
+        // No home replica is pending any more, so an empty hedge has none to replace.
         if (_hedge >= 0 && _isHedgeEmpty && !Enumerable.Range(0, _homes.Length).Any(Quorum.IsOpen))
             Quorum.Close(_hedge, ReplicaStatus.Ok, "Its answer does not count: it has nothing of the key.");
     }
@@ -334,8 +349,8 @@ internal sealed partial class QuorumRead
     }
 
     /// <summary>
-    /// True while the coordinator of the last write still waits for the replicas that lack it, or finds others in their place: to send them
-    /// the same again would only add to what makes them late.
+    /// True while the last write's coordinator may still be sending it to replicas. Read repair would only add to the load that delays
+    /// them.
     /// </summary>
     internal static bool IsBeingWritten(Peers peers, VersionSet joined) =>
         joined.Context.LatestWrite.Time > peers.Time.GetUtcNow() - peers.Options.ReplicaTimeout;

@@ -1,15 +1,24 @@
+// The mint lock orders the conditional writes and custom merges of a range when coordinators disagree about its first home replica. It is
+// the mutual exclusion of Ricart and Agrawala (1981) among the first three home replicas. A replica keeps each permission until its giver
+// asks for the lock (Carvalho and Roucairol, 1983), so a steady minter sends nothing.
+//
+// Invariants:
+// 1. Of two such replicas that answer each other in time, only one mints at any moment. A replica that gives its permission drops the one
+//    that it held from the asker, and answers when its admitted writes have ended.
+// 2. Requests are ordered by ticket and then by node name. A request waits only for earlier ones, so there is no deadlock.
+// 3. A replica that may be ahead says so with its permission. The new holder then reads each key from it before it mints, because the
+//    coordinator's read may have missed the last version.
+// 4. A permission holds only in the tenure in which it was requested. A node that has handed over its roles asks again before it mints.
+// 5. A replica that is down or does not answer in time is passed over, so the lock never makes a range unwritable. The price is that a
+//    crash, a stall or a partition can let two conditional writes both succeed. Linearizable buckets use consensus instead.
+
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
 
-/// <summary>
-/// Mutual exclusion among the first home replicas of a range (Ricart and Agrawala, 1981). A replica keeps each permission until it is asked
-/// for it (Carvalho and Roucairol, 1983), so a steady minter sends nothing. Invariant: of two replicas that answer each other in time, only
-/// one mints, whichever the coordinators choose. A replica that does not answer is passed over, so the range stays writable.
-/// To be made in one of the replica's turns.
-/// </summary>
+/// <summary>One replica's side of a range's mint lock. It must be created in one of the replica's turns.</summary>
 internal sealed class MintLock(int range, Peers peers) : IMintLock
 {
     /// <summary>The third home replica mints while one node is dead and another restarts.</summary>
@@ -19,7 +28,9 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
     private readonly Dictionary<string, Permission> _permissions = new(StringComparer.Ordinal);
     private readonly Dictionary<string, (SiloAddress? Silo, long Tenure)> _askers = new(StringComparer.Ordinal);
 
-    /// <summary>Who last said that it may have more. It outlasts a permission, for the writes that were let in under that.</summary>
+    /// <summary>
+    /// The replicas that last said that they may be ahead. An entry outlasts its permission, for the writes that were admitted under it.
+    /// </summary>
     private readonly HashSet<string> _ahead = new(StringComparer.Ordinal);
 
     /// <summary>The end of each write under way, and the acquisition that lets it begin.</summary>
@@ -55,7 +66,7 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
             await acquiring;
             // No read comes before a custom merge, so it cannot do without the writes that this node missed while it was away.
             var asksAll = !IsRepaired && command.Conflict == ConflictPolicy.Merge;
-            // A silent replica gets its time once, or the coordinator would give this one up too.
+            // Wait for a silent replica only once, or the coordinator would time out on this one too.
             var wait = Waits.Whole(TimeSpan.FromTicks(Math.Max((Patience - (Now - began)).Ticks, Patience.Ticks / 5)));
             if (asksAll || _ahead.Count > 0) command = await CatchUpAsync(command, asksAll, wait);
             return await mint(command);
@@ -135,7 +146,7 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
         // Each write is on two replicas. So one that is slow to answer can be left out, unless another is down.
         var up = Array.FindAll(Rivals(), node => peers.Links.To(node).IsUp());
         var needsAll = Rivals().Count(MayMint) < Rivals().Length - 1;
-        // A version that no replica refuses as stale: what they hold counts by any ring.
+        // No replica refuses the highest ring version as stale. Their versions count under any ring.
         var sets = await Task.WhenAll(up.Where(node => (asksAll || _ahead.Contains(node)) && (needsAll || MayMint(node)))
             .Select(node => peers.Replicas.Fallback(range, node).ReadBesideAsync(command.Key, long.MaxValue, wait, peers.Time)));
         var known = sets.Aggregate(command.Known ?? VersionSet.Empty, (all, set) => VersionSets.Sync(all, set, command.Conflict));

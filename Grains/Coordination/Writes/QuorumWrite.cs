@@ -1,3 +1,22 @@
+// The quorum write of Dynamo (DeCandia et al., 2007, sections 4.5 and 4.6). One replica mints the version by giving it a dot. The
+// coordinator sends the resulting version set to the other replicas, and answers after W acknowledgements. The rest finish in the
+// background.
+//
+// Invariants:
+// 1. A write succeeds only when W distinct nodes have stored its version set, or a merge of it. While the range moves, it needs such a
+//    quorum among the old replicas and among the new. W is capped at the number of home replicas.
+// 2. A strict quorum counts only home replicas. In a sloppy quorum, a fallback counts in place of one replica that has been given up, and
+//    is told for which home replicas it must keep a hint.
+// 3. The coordinator waits for one minter at a time, and asks the next only after a refusal, a failure or a timeout. Asking two at once
+//    would turn one write into two siblings. If a minter that was given up has stored a version after all, LateMints withdraws the
+//    duplicate where it would show as a sibling.
+// 4. A retry under a newer ring sends the version that is already minted, and mints no other. If no mint is confirmed but one may have
+//    happened, the write is not retried.
+// 5. The minter counts toward W only when its store has the version, even if the others got it earlier. A conditional or last-write-wins
+//    write also waits until the minter has stored it, failed or timed out.
+// 6. A failed write is not rolled back, and may become visible later. The outcome says that it is stored nowhere only if no replica can
+//    have minted it.
+
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
@@ -5,17 +24,12 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
 
-/// <summary>
-/// One write: a home replica mints the dot, then the version set that results goes to the others at
-/// once; the client has its answer after W acknowledgements, and the rest finish in the background (DeCandia et al.,
-/// "Dynamo", section 4.5). In a sloppy quorum, the place of a home replica that cannot be reached, or fails, is taken by the
-/// next fallback, which keeps the write for it (section 4.6). Runs in the turns of one coordinator activation.
-/// </summary>
+/// <summary>Coordinates one write. It runs in the turns of one coordinator activation.</summary>
 internal sealed class QuorumWrite
 {
     private static readonly Backoff SyncRetry = Backoff.FromMilliseconds(20);
 
-    /// <summary>For so many epochs of each home replica a key's vector has room where all of them mint.</summary>
+    /// <summary>A key's version vector must have room for this many epochs of each replica that may mint.</summary>
     private const int EpochsOfEach = 3;
 
     private readonly QuorumWriter _writer;
@@ -61,7 +75,7 @@ internal sealed class QuorumWrite
     }
 
     /// <summary>
-    /// Writes, and waits for the quorum. Where it is missed because replicas go by another ring, the write goes on by that: a version that was minted is spread again, so that it stays the only one.
+    /// Writes, and waits for the quorum. If replicas with another ring make it fail, the write is retried under the newer ring.
     /// </summary>
     public async Task<WriteOutcome> RunAsync(TimeSpan syncWait)
     {
@@ -159,7 +173,7 @@ internal sealed class QuorumWrite
     private bool IsInZone(int place) =>
         place < _table.HomeReplicas(_range, _target.Bucket.N).Length && _table.IsLocal(_places[place].Replica.Node);
 
-    /// <summary>The place that is asked to mint next; -1 if none is left. Of equal ones the earlier in the preference list wins.</summary>
+    /// <summary>The index of the next replica to ask for a mint; -1 if none is left. The preference list breaks ties.</summary>
     private int NextMinter(int own, bool isInZone)
     {
         var (next, best) = (-1, default((bool, bool, RoleRank, bool, RoleRank)));
@@ -187,7 +201,7 @@ internal sealed class QuorumWrite
         return -1;
     }
 
-    /// <summary>Goes on by the ring of the replicas that go by another one, unless it is not known whether a version was minted.</summary>
+    /// <summary>Handles a missed quorum. Retries under a newer ring, unless it is unknown whether a version was minted.</summary>
     private async Task<WriteOutcome> MissedAsync(string detail, TimeSpan syncWait)
     {
         var outcome = Missed(detail) with { IsStoredNowhere = _minted is null && !_mayBeMinted };
@@ -200,7 +214,10 @@ internal sealed class QuorumWrite
         return await again.RunAsync(SyncRetry.After(syncWait));
     }
 
-    /// <summary>The refusal may be due to this very write, as a slow minter has made it. The client would then make it again.</summary>
+    /// <summary>
+    /// Handles a refusal. A condition may fail on this write's own version from a slow minter, and the client must not be told that nothing
+    /// was written.
+    /// </summary>
     private async Task<WriteOutcome> RefusedAsync(RequestError error, WriteReply refusal)
     {
         if (refusal.Status != WriteStatus.PreconditionFailed || _late is null) return new(error, Refusal: refusal.Status);
@@ -223,14 +240,14 @@ internal sealed class QuorumWrite
         }
 
         if (withoutFallback is null || _fallbacks is null) return;
-        // One of those that are left keeps the write for them, a home replica where there is nobody else.
+        // No fallback is left for these replicas. The last reachable node keeps their hints, even if it is a home replica.
         var keeper = _places.FindLastIndex(target => target.Replica.Node != _givenUp && _peers.IsReachable(target.Replica.Node));
         if (keeper < 0) return;
         var targets = _places[keeper].StandIn?.Targets ?? [];
         _places[keeper] = _places[keeper] with { StandIn = new StandIn([.. targets, .. withoutFallback], _widest) };
     }
 
-    /// <summary>Has the next fallback take a replica's place, and returns its own; -1 when there is none, or no time for it.</summary>
+    /// <summary>Replaces a replica by the next fallback, and returns the fallback's index; -1 if no fallback or no time is left.</summary>
     private int Replace(int replica)
     {
         if (_fallbacks is not null && replica < _homes) _places[replica].Replica.Calls.StandIn(_peers.Time);
@@ -242,8 +259,8 @@ internal sealed class QuorumWrite
     }
 
     /// <summary>
-    /// Asks one replica to mint the dot; null when it did not answer in time or failed, which the quorum then says. It may tell of the
-    /// version while it still stores it: the others then store it at the same time.
+    /// Asks one replica to mint. The reply is null after a failure or a timeout, which the quorum records. The minter may reply before it
+    /// has stored the version, so that the others store it at the same time. Storing then completes with its final reply.
     /// </summary>
     private async Task<(WriteReply? Reply, Task<WriteReply>? Storing)> MintAsync(
         int replica, WriteCommand command, TimeSpan wait, bool storesFirst)
@@ -328,13 +345,15 @@ internal sealed class QuorumWrite
             if (i != minter && _quorum.IsOpen(i)) _ = MergeAsync(i);
     }
 
-    /// <summary>Has a fallback take a replica's place. While nobody has minted the dot, it is asked for that in its turn.</summary>
+    /// <summary>
+    /// Replaces a replica by a fallback, and sends that the version. If none is minted yet, the fallback becomes a candidate for minting.
+    /// </summary>
     private void AskInstead(int replica)
     {
         if (Replace(replica) is >= 0 and var fallback && _merge is not null) _ = MergeAsync(fallback, isLate: true);
     }
 
-    /// <summary>Sends the version to a replica. One that is asked late has a time of its own: that of the others is kept for all.</summary>
+    /// <summary>Sends the version to a replica. The first replicas share one timeout, and one that is asked later gets its own.</summary>
     private async Task MergeAsync(int replica, bool isLate = false)
     {
         var (target, standIn) = _places[replica];
@@ -355,14 +374,14 @@ internal sealed class QuorumWrite
             return;
         }
 
-        // Before the quorum hears of it: who waits for that goes on at once, and may ask the same node again.
+        // End the call before the quorum counts it: the waiting request resumes at once, and may call the same node again.
         target.Calls.Unanswered.EndAfter(call, _bytes);
         Count(replica, status);
     }
 
     private RequestError? Refusal(WriteStatus status) => _policy.RefusalOf(status, _writer.Versioning);
 
-    /// <summary>Disks without space are the reason where the quorum could be met with space on them, and so is too much load.</summary>
+    /// <summary>The error for a missed quorum. It blames full or overloaded stores if the quorum could have been met with them.</summary>
     private WriteOutcome Missed(string detail)
     {
         if (_full > 0 && _minted is null && !_mayBeMinted) detail = "Too few replicas can take the write; nothing was written.";

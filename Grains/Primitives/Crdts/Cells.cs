@@ -1,3 +1,21 @@
+// A value of a data type is a set of cells: one for each counter, register or element of a set. Each cell is a state-based CRDT that is
+// stored as an ordinary key. One cell for a whole value would make each addition to a large set rewrite the set.
+//
+// Invariants:
+// 1. A cell's state is the join of its siblings. The join is commutative, associative and idempotent, and reads no clock. So quorums,
+//    repair and backups can treat cells like any other key.
+// 2. The minter applies an operation to the join of all that it knows of the cell. The other replicas receive the resulting state, and
+//    never the operation.
+// 3. An operation takes effect once in a cell while the cell remembers its id, even if two replicas have applied it. A counter remembers
+//    ids for at least Remember. A register or an element keeps only about the latest 128.
+// 4. Only an actor itself adds increments to its part of a counter, in the order of its dots. So of two sums of one part, the later
+//    includes the earlier, and the join keeps the later.
+// 5. A removal removes only what its replica has observed. A concurrent addition, assignment or increment survives it.
+// 6. Each change carries its own expiry, and reads skip what has expired. So a stale replica cannot bring an expired change back. A cell
+//    that is empty or expired is not reaped before Remember has passed since its last write.
+//
+// An operation on several cells is not atomic. If it fails midway, a retry with the same id completes it.
+
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
@@ -7,9 +25,7 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.DataTypes;
 
-/// <summary>
-/// What cells are to those who keep them as version sets: joins their siblings, carries out operations, and tells what readers see.
-/// </summary>
+/// <summary>Cells as version sets: joins their siblings, applies operations, and computes what readers see.</summary>
 internal static class Cells
 {
     private static readonly ReadOnlyMemory<byte> Element = new byte[] { 1 };
@@ -51,7 +67,7 @@ internal static class Cells
 
     /// <summary>The join of a counter's siblings.</summary>
     /// <param name="set">The siblings.</param>
-    /// <param name="isRemoval">Whether what cannot be read is taken for nothing: else nobody could ever remove it.</param>
+    /// <param name="isRemoval">Whether an unreadable sibling counts as empty. Otherwise it could never be removed.</param>
     /// <exception cref="InvalidDataException">The content is not readable.</exception>
     public static CounterCell ReadCounter(VersionSet set, bool isRemoval = false) =>
         Join(set, isRemoval, CounterCell.Empty, CounterCell.Read, CounterCell.Join);
@@ -128,7 +144,7 @@ internal static class Cells
             isThere = held.IsThere;
         }
 
-        // What is removed or expires is forgotten like a deleted key, but not before the ids in it.
+        // An empty or expired cell is reaped like a deleted key, but only after its operation ids may be forgotten.
         var expiry = isThere && !lifetime.IsTemporary
             ? (long?)null
             : Math.Max(lifetime.Window, now.UnixMilliseconds + (long)remember.TotalMilliseconds);
@@ -144,9 +160,9 @@ internal static class Cells
         if (operation.Kind == CellOperationKind.Join) cell = cell.SumUp(before, first).WithPast(PastIdsOf(operation));
         else if (cell.Knows(operation.Id)) return WriteStatus.Stored;
         else if (operation.Kind == CellOperationKind.Remove) cell = cell.Without(operation.Id, seconds, first);
-        // Others may not have heard of it: it is acknowledged once enough replicas have the cell that it is in.
+        // The operation is in the other cell, which may not have reached a quorum. The coordinator must retry it there.
         else if (other.Knows(operation.Id)) return WriteStatus.OtherCell;
-        // One that another replica may have made in this cell already stays in it, so that the two copies meet.
+        // A retry stays in the cell in which another replica may have applied it, so that the join finds both copies and counts one.
         else if (!operation.IsAgain && (first is null ? cell.IsFull : !other.IsFull)) return WriteStatus.OtherCell;
         else if (cell.Plus(operation, dot, seconds, first, before) is { } sum) cell = sum;
         else return WriteStatus.NumberTooLarge;
@@ -193,11 +209,11 @@ internal enum CellOperationKind : byte
     /// <summary>Removes what a cell holds, as far as its replica knows it.</summary>
     Remove = 3,
 
-    /// <summary>Joins versions that stand beside each other, and sums up old increments. It may bring ids that are over.</summary>
+    /// <summary>Joins siblings, and sums up old increments. It may bring the ids of increments that no longer count.</summary>
     Join = 4,
 }
 
-/// <summary>An operation on one cell, as it travels to the replica that carries it out: in the place of a value.</summary>
+/// <summary>An operation on one cell. It is sent to the minter in place of a value.</summary>
 /// <param name="Kind">What is done.</param>
 /// <param name="Id">The id of the client's operation: a cell takes each once.</param>
 /// <param name="Amount">What a counter rises by.</param>
@@ -216,7 +232,7 @@ internal sealed record CellOperation(CellOperationKind Kind, ulong Id, long Amou
 
     public bool Adds => Kind is CellOperationKind.Increment or CellOperationKind.Put;
 
-    /// <summary>Whether another replica may have made it before, which has not answered.</summary>
+    /// <summary>Whether an earlier minter, which has not answered, may have applied it.</summary>
     public bool IsAgain { get; init; }
 
     /// <summary>The operation as a content, with its checksum.</summary>
@@ -236,7 +252,7 @@ internal sealed record CellOperation(CellOperationKind Kind, ulong Id, long Amou
     /// <summary>The operation for another replica, after one that may have made it has not answered.</summary>
     public static ValueContent MakeAgain(ValueContent content) => (Read(content) with { IsAgain = true }).ToContent();
 
-    /// <summary>The id of an operation; 0 for what is none.</summary>
+    /// <summary>The id of an operation; 0 if the content is too short to be one.</summary>
     public static ulong IdOf(ValueContent content) =>
         content.Value.Length > sizeof(ulong) ? BinaryPrimitives.ReadUInt64LittleEndian(content.Value.AsSpan()[1..]) : 0;
 

@@ -1,18 +1,32 @@
+// Dotted version vectors (Preguiça et al., 2010), with one context for all siblings (Almeida et al., 2014). A version set is a key's
+// siblings and its context: the dots that the replica has seen. IDotCounter says what a replica promises about its own dots.
+//
+// Invariants:
+// 1. A dot names one version forever. So two sets are compared by their dots, and never by their values.
+// 2. The siblings are sorted by dot, and the context covers each of them. A dot that is in the context but not among the siblings was
+//    replaced.
+// 3. A write replaces only the siblings that its context covers, and their twins (see WriteReceipts). Under last-write-wins it replaces
+//    all. Its timestamp is above all that the set and its context have seen, whatever the replica's clock says.
+// 4. A merge keeps a version if both sets have it, or if the set that lacks it has never seen it. Of those, it drops only duplicates of one
+//    request, and the losers under last-write-wins.
+// 5. A merge is commutative, associative and idempotent, and reads no clock and no setting. So replicas converge, however often and in
+//    whatever order they exchange sets. The order can matter only when a context is pruned.
+// 6. Pruning keeps the dots of all siblings. It can let a replaced version return as a sibling, but it never loses a value.
+// 7. Sets are immutable. A merge that adds nothing to one of its arguments returns that argument, so callers detect a change by reference.
+//
+// A plain version vector cannot express a gap. A client that wrote beside a sibling would get a context that covers that sibling, and its
+// next write would erase a value that it never read.
+
 using OrleansKv.Consensus;
 
 namespace OrleansKv.Versioning;
 
-/// <summary>
-/// What replicas do with version sets: the sync and update operations of dotted version vectors (Preguiça et al., "Dotted
-/// Version Vectors"), with one context for all siblings (Almeida et al., "Scalable and Accurate Causality Tracking for
-/// Eventually Consistent Stores"). A set is never changed; each operation returns another, or the same when nothing changes.
-/// </summary>
+/// <summary>The operations on version sets: the merge of two, which the papers call sync, and a client's write.</summary>
 internal static class VersionSets
 {
     /// <summary>
-    /// The join of what two replicas know: commutative, associative, idempotent. A version survives when both have it, or
-    /// when the one that lacks it has never seen it. Returns <paramref name="left"/> itself when <paramref name="right"/>
-    /// adds nothing to it, and the other way round, so a reference comparison tells whether anything changed.
+    /// Merges the sets of two replicas. Returns <paramref name="left"/> itself if <paramref name="right"/> adds nothing to it, and the
+    /// other way round.
     /// </summary>
     /// <remarks>A context of over 256 actors is pruned alike on every replica. Only then can the order of joins matter.</remarks>
     public static VersionSet Sync(VersionSet left, VersionSet right)
@@ -64,8 +78,8 @@ internal static class VersionSets
     /// <param name="policy">The bucket's conflict policy.</param>
     /// <param name="options">The limits.</param>
     /// <param name="isTouch">
-    /// Whether the content is what the set has, with another expiry. It then gets the next timestamp after that, whatever the clock says:
-    /// so a write or a delete that the replica has not heard of yet is later.
+    /// Whether the write only changes the expiry of the present value. It then gets the timestamp just after that value's, whatever the
+    /// clock says, so it loses to any write or delete that the replica has not seen yet.
     /// </param>
     /// <returns>The new set; its <see cref="CausalContext.LatestWrite"/> is the new version's timestamp.</returns>
     /// <exception cref="InvalidOperationException">
@@ -105,8 +119,8 @@ internal static class VersionSets
     }
 
     /// <summary>
-    /// Tells whether a client's write may be made under <see cref="VersioningOptions.MaxSiblings"/> and <see cref="VersioningOptions.MaxSiblingBytes"/>. A write that does not
-    /// raise the number of siblings always may: it is how a set that repair has brought over the limit gets smaller.
+    /// Whether <see cref="VersioningOptions.MaxSiblings"/> and <see cref="VersioningOptions.MaxSiblingBytes"/> allow a client's write. One
+    /// that replaces a sibling is always allowed, so that a set which repair has taken over the limit can shrink.
     /// </summary>
     public static bool AllowsWrite(VersionSet set, CausalContext context, ConflictPolicy policy, VersioningOptions options)
     {
@@ -115,7 +129,7 @@ internal static class VersionSets
         return set.Siblings.Select(static version => version.Dot).Any(context.Contains);
     }
 
-    /// <summary>Tells whether two sets name the same dots, seen and surviving, with the same times and receipts.</summary>
+    /// <summary>Whether two sets have the same siblings, context and receipts.</summary>
     public static bool AreEqual(VersionSet left, VersionSet right) =>
         SameDots(left.Siblings, right.Siblings) && left.Context.Equals(right.Context)
         && WriteReceipts.AreEqual(left.Receipts, right.Receipts);

@@ -1,3 +1,18 @@
+// The index holds all that a node keeps for each key, as rows of one ordered store. The values stay in the log, as in WiscKey (Lu et al.,
+// 2016, section 3.2). Changes collect in a buffer, and a spill writes them to the engine as one batch.
+//
+// Invariants:
+// 1. The index is derived from the store's records, and can be rebuilt from them at any time. So it has no write-ahead log, which would
+//    cost each write a second sync.
+// 2. Rows, totals and the log position change together under the Writer lock, and each spill writes them as of one moment. So a crash takes
+//    the index back to a consistent earlier state, from which the log is replayed.
+// 3. A start uses the index only if the log continues it: the position's hash matches the log, and no segment from there on has been
+//    removed (see IndexReplay). Otherwise the index could hide a key or bring a removed one back.
+// 4. A read sees every completed change, spilled or not. A spill that fails leaves its rows in the buffer, and writers wait or are refused
+//    while the buffers are full.
+// 5. After a change that stops halfway, or a lasting I/O error of the engine, the index is damaged for good. It spills nothing more, and
+//    its reads throw until the owner replaces it by RestartAsync. So a listing is never silently short.
+
 using System.Collections.Concurrent;
 using OrleansKv.Configuration;
 using OrleansKv.Replicas;
@@ -7,9 +22,8 @@ using OrleansKv.Storage.Log;
 namespace OrleansKv.Storage.Index;
 
 /// <summary>
-/// All that a node keeps for each key, as rows of one ordered index. The values stay in the store, as in WiscKey (Lu et al., 2016,
-/// section 3.2). Invariant: each batch takes the rows, their totals and the <see cref="Position"/> from one moment to another.
-/// After damage, every read throws a <see cref="StoreUnavailableException"/>, and the owner calls <see cref="RestartAsync"/>.
+/// A node's index of keys. While it is damaged, every read throws a <see cref="StoreUnavailableException"/>, and the owner calls
+/// <see cref="RestartAsync"/>.
 /// </summary>
 /// <param name="engine">Where the rows are. The caller disposes of it.</param>
 /// <param name="bufferBytes">So many bytes of changes start a spill. The cache is four times as large.</param>
@@ -42,7 +56,7 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
 
     public SegmentUsage Usage { get; } = new();
 
-    /// <summary>Changes with the rows, under the <see cref="Writer"/>.</summary>
+    /// <summary>The log position up to which the rows are current. It changes with them, under the <see cref="Writer"/>.</summary>
     public LogPosition Position { get; set; }
 
     /// <summary>How many segments the log lacked when it was opened.</summary>
@@ -59,7 +73,7 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
 
     public RangeKeys this[int range] => _ranges.GetOrAdd(range, static (number, index) => new RangeKeys(index, number), this);
 
-    /// <summary>Runs work that may block. Any I/O error that does not pass counts as damage of the index.</summary>
+    /// <summary>Runs work that may block. Any I/O error that is not transient marks the index as damaged.</summary>
     /// <exception cref="StoreUnavailableException">The index is damaged.</exception>
     public ValueTask<T> RunAsync<T>(Func<T> work) => engine.RunAsync(() =>
     {
@@ -74,7 +88,7 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
         return true;
     });
 
-    /// <summary>Runs one such scan at a time, so that reads of keys still find a thread and a core.</summary>
+    /// <summary>Runs long scans one at a time, so that reads of keys still find a thread and a core.</summary>
     public async ValueTask<T> RunLongAsync<T>(Func<T> work)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -132,7 +146,7 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
         ThrowIfDamaged();
     }
 
-    /// <summary>Makes all changes durable, and returns how far they go.</summary>
+    /// <summary>Makes all changes durable, and returns the log position that they cover.</summary>
     public ValueTask<LogPosition> FlushAsync() => RunAsync(() =>
     {
         var position = Spill();

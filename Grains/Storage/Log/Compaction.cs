@@ -1,3 +1,18 @@
+// Compaction frees the space of dead records, like the cleaner of a log-structured file system (Rosenblum and Ousterhout, section 3.2). It
+// copies the live records of the emptiest segments to the end of the log, and then removes those segments.
+//
+// Invariants:
+// 1. A copy never follows a newer record of its key. It is dropped if the key was written meanwhile, and it goes first in its batch.
+// 2. A segment is removed only when it is not the newest, and the index points to no record in it.
+// 3. Removal has three steps: the records that replace the segment's are synced, the removal is logged and synced, and the file is deleted.
+//    A crash between any two is safe: the next start either reads the segment or leaves its file to be deleted.
+// 4. The index is flushed past a segment before that is removed, because a start could not replay it any more. If a full disk prevents the
+//    flush, the segment is still removed, and a start before the next flush rebuilds the index.
+// 5. The record of a key's removal is dropped only with the oldest segment. Until then an older segment may hold the key, and a rebuild of
+//    the index would bring it back.
+// 6. A corrupt record is never copied. Unless the cache can restore it, its segment stays until the key is rewritten. Without the segment,
+//    the key would read as missing, or as an older value.
+
 using System.Buffers;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
@@ -5,12 +20,7 @@ using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Storage.Log;
 
-/// <summary>
-/// Gives back the space of dead records: copies what is live in the segment with the least of it to the end of the log, as Rosenblum
-/// and Ousterhout's "The Design and Implementation of a Log-Structured File System" (section 3.2) has it, then removes the segment. A
-/// segment is removed in three steps: what replaced its records is durable; the log says, durably, that it is removed; its
-/// file is deleted. After a crash between any of them the next start reads the segment, or leaves the file to be deleted.
-/// </summary>
+/// <summary>Copies live records out of sealed segments, and removes dead segments.</summary>
 internal sealed class Compaction(
     IStoreDirectory directory,
     SegmentLog log,
@@ -23,13 +33,13 @@ internal sealed class Compaction(
     BandwidthLimit pace,
     ILogger logger)
 {
-    /// <summary>What writers wait for at most: a batch with copies.</summary>
+    /// <summary>The most bytes of copies in one batch, which bounds the delay for writers.</summary>
     private const int CopyBytes = 256 * 1024;
 
-    /// <summary>Bytes between two live records that are sooner read than skipped.</summary>
+    /// <summary>A gap of up to this size between two live records is cheaper to read than to skip.</summary>
     private const int GapBytes = 16 * 1024;
 
-    /// <summary>So many live bytes are copied before their segments go, unless one segment has more.</summary>
+    /// <summary>The most live bytes that are copied before their segments are removed, unless one segment has more.</summary>
     private const long BytesAtOnce = 16 * 1024 * 1024;
 
     /// <summary>A scan passes about so many keys in the time of one lookup.</summary>
@@ -55,11 +65,11 @@ internal sealed class Compaction(
     /// <summary>Whether a damaged segment is still there although no key needs it.</summary>
     internal bool IsRewriting => Uses().Exists(IsToRewrite);
 
-    /// <summary>Has a full segment compacted however much of it is live, as soon as no key reads as damaged because of it.</summary>
+    /// <summary>Marks a sealed segment for compaction whatever its live share, once no key in it is marked as damaged.</summary>
     internal void Rewrite(int segment) => ImmutableInterlocked.Update(ref _damaged, damaged => damaged.Add(segment));
 
     /// <summary>Removes what is dead, and compacts until enough of the rest is live.</summary>
-    /// <exception cref="IOException">The store takes no writes at the moment, or no more: a later call goes on.</exception>
+    /// <exception cref="IOException">The store takes no writes. If that passes, a later call continues.</exception>
     /// <exception cref="OperationCanceledException">It was told to stop.</exception>
     internal async ValueTask RunAsync(CancellationToken cancellationToken)
     {
@@ -86,8 +96,8 @@ internal sealed class Compaction(
     internal bool IsNewestOversized() => log.Newest?.Capacity >= LeastShrunk + (4 * state.Usage.LiveBytes);
 
     /// <summary>
-    /// The segments with the least share of live bytes, as many as bring that of the rest to the target, but not more live bytes than are copied in one go. A
-    /// segment because of which a key reads as damaged stays: without it the key would read as missing, or as what it held before.
+    /// Chooses the segments with the lowest live share, until the rest reaches the target or the limit for one round is reached. It skips
+    /// segments with damaged keys.
     /// </summary>
     private List<Segment> Choose()
     {
@@ -222,13 +232,13 @@ internal sealed class Compaction(
         }
         catch (IOException)
         {
-            // Each record is read by itself then, and what cannot be read is said.
+            // Each record is then read alone, which reports those that cannot be read.
         }
 
         foreach (var (range, key, place, _) in run)
         {
             var record = buffer.AsMemory(place.Offset - start.Offset, place.Length);
-            // What is not whole is read once more by itself, and marked if it is not whole then.
+            // An invalid record is read once more alone, and marked as damaged if it is still invalid.
             if (!range.IsWhole(record.Span, key, place) && !await range.TryReadAsync(key, place, record)) continue;
             await AddAsync(new PendingRecord(range, key, place, record.Span), cancellationToken);
         }
@@ -258,7 +268,7 @@ internal sealed class Compaction(
     /// <summary>Removes segments in which nothing is live.</summary>
     private async ValueTask RemoveAsync(List<Segment> dead)
     {
-        // Of some, an earlier run has said in the log that they are removed. On a full disk, saying anything may need their space.
+        // First delete the segments whose removal an earlier process has logged. On a full disk, logging the others may need that space.
         await DeleteAsync(dead.FindAll(segment => state.Removed.Contains(segment.Number)));
         dead.RemoveAll(segment => state.Removed.Contains(segment.Number));
         if (dead.Count == 0) return;

@@ -1,14 +1,28 @@
+// Recovery reads the log from the index's position on, in order, and replays the records into the index. It tells a torn write, which a
+// crash cut off before it was acknowledged, from corruption.
+//
+// Invariants:
+// 1. Only a record with valid checksums is replayed. They cover its position and the store's id, so neither a value nor a block from
+//    elsewhere can pass for a record.
+// 2. An invalid stretch is corruption if a later record or segment proves that it was durable, or if its bytes show that it was written in
+//    full. Only the others, at the end of the last segment, are torn writes.
+// 3. The scan continues after an invalid stretch. Stopping at the first one, as many write-ahead logs do, would turn one flipped bit into
+//    the loss of all later writes.
+// 4. A key whose newest record is corrupt is marked as damaged, and does not fall back to an older value. That needs the key's name, from
+//    the record or from the index.
+// 5. Each segment up to the last is present or listed as removed. Any other is reported as lost, and a removed one is not replayed.
+// 6. A new epoch begins unless the store was closed cleanly and has no new damage. After new corruption, or a crash with relaxed syncing,
+//    the store also reports that it may have lost acknowledged writes, so that the node is refilled.
+// 7. The recovered tail is rewritten and synced before anything is appended or compacted, because the last process may never have synced
+//    it.
+
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Index;
 
 namespace OrleansKv.Storage.Log;
 
-/// <summary>
-/// Reads a store's segments in the order of the log, so that removed keys take no memory. Removed segments whose files are still there
-/// are taken out of the list. Damage in what was durable when something later was written is damage; damage behind that is what
-/// a crash left of writes that nobody acknowledged. Neither is ever read as a record.
-/// </summary>
+/// <summary>Reads a store's segments in the order of the log. It takes removed segments whose files still exist out of the list.</summary>
 internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILogger logger, CancellationToken cancellationToken = default)
 {
     private readonly IndexReplay _replay = new(log, logger);
@@ -20,7 +34,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
     /// <summary>For each key with a damaged record, the position of its last removal after that; 0 for none.</summary>
     private readonly Dictionary<(int Range, ObjectKey Key), ulong> _removedAt = [];
 
-    /// <summary>Stretches of whole records of the last segment that nothing later in the log says to be durable.</summary>
+    /// <summary>Stretches of valid records in the last segment that no later record proves to be durable.</summary>
     private readonly List<(int Start, int End)> _unsure = [];
 
     /// <summary>
@@ -54,12 +68,12 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         }
     }
 
-    /// <summary>Reads what the index lacks, and looks for damage in so many bytes of the full segments before that.</summary>
+    /// <summary>Replays what the index lacks, and verifies up to this many bytes of the segments before that.</summary>
     internal async ValueTask RunAsync(long verifiedBytes = 0)
     {
         for (var i = segments.Count - 1; i >= 0 && _listedIn == 0; i--)
             await FindRemovedAsync(segments[i], segments.ElementAtOrDefault(i + 1));
-        // What compaction had no time to delete, or could not, it deletes in its next round.
+        // Compaction deletes the leftover files of removed segments in its next round.
         segments.RemoveAll(segment => log.Removed.Contains(segment.Number));
         await _replay.BeginAsync(segments, i => EndOf(segments[i], segments.ElementAtOrDefault(i + 1)));
         _firstScanned = Math.Min(log.Flushed.Segment, _listedIn);
@@ -88,7 +102,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
     /// <summary>Bytes of whole records that were read.</summary>
     internal long RecordBytes { get; private set; }
 
-    /// <summary>All damage that is there, but for what is known to be torn.</summary>
+    /// <summary>All damage in the log, except known torn writes.</summary>
     internal IEnumerable<LogStoreDamage> Damage => _damage.Select(damage => new LogStoreDamage(
         Segment.NameOf(damage.Extent.Segment), damage.Extent.Start, damage.Extent.End, damage.Reason, _known.Contains(damage.Extent)));
 
@@ -108,8 +122,8 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         }
         catch (StoreFullException)
         {
-            // Some file systems want new space even for bytes that have theirs. The store is to be read all the same.
-            // The log tries again before it begins the next segment.
+            // A copy-on-write file system needs space even to overwrite. The store must stay readable, and the log tries again before it
+            // begins the next segment.
         }
     }
 
@@ -149,7 +163,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
 
     private int EndOf(Segment segment, Segment? next) => Math.Min(SaidEnd(segment, next) ?? segment.Length, segment.Length);
 
-    /// <summary>Only the header of the very next segment says where this one ended, or what was kept of that header.</summary>
+    /// <summary>Where a segment ends, by the next segment's header or, if that was removed, by the list of removed segments.</summary>
     private int? SaidEnd(Segment segment, Segment? next) =>
         next is not null && next.Number == segment.Number + 1 ? next.Header?.PreviousEnd : log.Removed.EndOf(segment.Number);
 
@@ -197,7 +211,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         }
     }
 
-    /// <summary>Keeps in mind how the last segment ends.</summary>
+    /// <summary>Tracks whether the last segment ends with a clean close, and which of its records may be unsynced.</summary>
     private void Follow(RecordHead head, int start, int end)
     {
         _isClosed = head.Kind == RecordKind.Closed;
@@ -241,8 +255,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
     }
 
     /// <summary>
-    /// Drops what a crash may have cut off: at the end by ending the data there, in the middle by having the log say so,
-    /// since later records of the same batch may be whole.
+    /// Drops torn writes. One at the end is cut off. One in the middle is logged as torn, since later records of its batch may be valid.
     /// </summary>
     private void DropTorn(Segment segment, int dataEnd)
     {
@@ -303,12 +316,15 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
 /// <param name="DamagedKeys">Keys whose newest record is damaged: their reads fail until they are written or merged again.</param>
 /// <param name="DamagedExtents">Damaged stretches of the log that no earlier opening had found, each one record or several in a row.</param>
 /// <param name="DamagedBytes">Bytes of <see cref="DamagedExtents"/>.</param>
-/// <param name="TornBytes">Bytes of unfinished records at the end of the log, which were dropped: no write of theirs was acknowledged, unless they were damaged since.</param>
+/// <param name="TornBytes">
+/// Bytes of torn records at the end of the log, which were dropped. They were never acknowledged, unless later corruption only looks like a
+/// torn write.
+/// </param>
 /// <param name="DamagedHeaders">Copies of segment headers that are damaged; nothing is lost while the other copy is whole.</param>
 /// <param name="MissingSegments">Segments that should be there and are not.</param>
-/// <param name="IsCutShort">True when the last segment is shorter than it was made, although the store was not closed: what stood at its end is lost.</param>
+/// <param name="IsCutShort">True if the store was not closed and its last segment is shorter than it was created: its end is lost.</param>
 /// <param name="WasClosed">True when the store had been closed in order.</param>
-/// <param name="HasLost">True when something acknowledged was lost, or may have been: unlike the end of a log, which a crash leaves torn as a rule.</param>
+/// <param name="HasLost">True if an acknowledged write may have been lost. A torn write alone does not count.</param>
 /// <param name="NewEpoch">True when a version may have been forgotten that others know, so that a new epoch begins.</param>
 internal sealed record LogStoreRecovery(
     int Segments, int CoveredSegments, long Records, long Keys, long DamagedKeys, int DamagedExtents, long DamagedBytes,

@@ -1,3 +1,19 @@
+// The append-only log of a node's store. GroupCommit forms the batches, LogNodeStore makes them visible in the index, LogRecovery reads the
+// log at a start, and Compaction removes segments.
+//
+// Invariants:
+// 1. One batch is written at a time, at the end of the newest segment. The order of the log is the order of the writes, so a key's last
+//    record is its current one. No record is ever changed.
+// 2. A batch becomes visible to reads, and is acknowledged, only when it is as durable as the fsync policy says.
+// 3. A new epoch and a new high-water mark of the dot counters precede the first write that uses them. Each segment begins with the epoch,
+//    the mark, the known damage and the list of removed segments, so no older segment is needed for those.
+// 4. A segment gets its final name only when its header and all of the previous segment are durable. The header records where the previous
+//    segment ends. So only the last segment can have a torn write.
+// 5. A record has the flag AllBeforeIsDurable only if everything before it has been synced. Recovery tells corruption from a torn write by
+//    that.
+// 6. A write that meets a full disk is refused, and seals the segment so that nothing follows its remains. Any other failed write, and any
+//    failed sync, ends the store. A second sync would prove nothing, because the kernel may have dropped the pages that it could not write.
+
 using System.Collections.Concurrent;
 using OrleansKv.Storage.Files;
 
@@ -41,7 +57,7 @@ internal sealed class SegmentLog(
         LastCopied = last.Header is { } header && header.Stamp == stamp ? header.LastCopied : last.Number;
     }
 
-    /// <summary>Takes over a segment that was there; in ascending order of numbers. Nothing is appended to it.</summary>
+    /// <summary>Adds an existing segment, which is sealed. Segments must be added in ascending order.</summary>
     internal void Add(Segment segment)
     {
         segment.IsSealed = true;
@@ -49,7 +65,7 @@ internal sealed class SegmentLog(
         (_newest, Version) = (segment, Math.Max(Version, segment.Header?.Version ?? 0));
     }
 
-    /// <summary>Reads bytes of a segment that the system has in memory; false where it has not all of them, or the segment is gone.</summary>
+    /// <summary>Reads from the page cache without blocking. False if some bytes are not cached, or the segment is gone.</summary>
     internal bool TryRead(int number, int offset, Memory<byte> buffer)
     {
         if (!_segments.TryGetValue(number, out var segment)) return false;
@@ -120,10 +136,10 @@ internal sealed class SegmentLog(
     /// <summary>Where a segment's data ends; 0 when there is no such segment.</summary>
     internal int EndOf(int number) => _segments.TryGetValue(number, out var segment) ? segment.End : 0;
 
-    /// <summary>Lets go of a segment that no key's newest record is in.</summary>
+    /// <summary>Closes a segment that has no live record.</summary>
     internal ValueTask RemoveAsync(Segment segment) => _segments.TryRemove(segment.Number, out _) ? segment.File.DisposeAsync() : default;
 
-    /// <summary>Appends a batch, behind what the store itself has to say, and makes it as durable as the policy says. One caller at a time.</summary>
+    /// <summary>Appends the pending control records and then a batch, and syncs as the policy says. One caller at a time.</summary>
     /// <exception cref="StoreFullException">No space is left; the batch is not in the log and never will be.</exception>
     /// <exception cref="IOException">It is not known what is in the log.</exception>
     internal async ValueTask WriteAsync(IReadOnlyList<PendingRecord> batch)
@@ -140,7 +156,7 @@ internal sealed class SegmentLog(
         var records = pending is null ? batch : [.. pending.Encode(), .. batch];
         if (seals || _newest is null || _newest.IsSealed || LengthOf(records) > _newest.Capacity - _newest.End)
         {
-            // A new segment begins with all that the log has to know, so that no older one is needed for it.
+            // A new segment repeats all control records, so that older segments can be removed.
             pending = epochs.TakePending(all: true)!;
             await RotateAsync(pending.Encode(), length);
             records = batch;
@@ -192,8 +208,8 @@ internal sealed class SegmentLog(
     }
 
     /// <summary>
-    /// A copy must not come after a later record of its key: copies stand ahead of what else their batch brings, and without those whose keys earlier
-    /// batches, all of which are visible by now, have written again.
+    /// Puts compaction's copies first in their batch, and drops those whose keys an earlier batch has rewritten. So no copy follows a newer
+    /// record of its key.
     /// </summary>
     internal static IReadOnlyList<PendingRecord> CopiesFirst(IReadOnlyList<PendingRecord> records) =>
         records.Any(static record => record.IsCopy)
@@ -201,8 +217,8 @@ internal sealed class SegmentLog(
             : records;
 
     /// <summary>
-    /// Part of a batch may be in the file. The next segment's header says where this one's data ended, so that it is never read.
-    /// Until there is one the length stays: a last segment that is shorter than it was made would have lost something.
+    /// Seals a segment after a write has met a full disk. Part of the batch may be in the file, so the next segment's header records where
+    /// the data ends. Until then the file keeps its length: recovery takes a shortened last segment for lost data.
     /// </summary>
     private async ValueTask SealFullAsync(Segment segment)
     {
@@ -216,8 +232,7 @@ internal sealed class SegmentLog(
         || records.Any(static record => record.MustSync);
 
     /// <summary>
-    /// Completes the records' frames. The first one says whether all before it is durable: recovery takes damage before such a
-    /// record for damage, and damage that none follows for a write that a crash cut off.
+    /// Completes the records' frames for their positions. The first record carries the flag that all before it is durable.
     /// </summary>
     private List<ReadOnlyMemory<byte>> Place(IReadOnlyList<PendingRecord> records, int segment, int offset, bool allBeforeIsDurable)
     {
@@ -246,9 +261,7 @@ internal sealed class SegmentLog(
         _lastSync = time.GetTimestamp();
     }
 
-    /// <summary>
-    /// Makes the next segment. It gets its name once its header, and what the store has to say, are durable: a named segment has both.
-    /// </summary>
+    /// <summary>Creates the next segment. It gets its final name once its header and control records are durable.</summary>
     private async ValueTask RotateAsync(List<PendingRecord> controls, int length)
     {
         var previous = _newest;
@@ -271,8 +284,8 @@ internal sealed class SegmentLog(
         }
         catch (StoreFullException) when (length == 0 && least < capacity)
         {
-            // What the store itself has to say may be that segments go, which frees some space.
-            // It gets room to say that the segment before goes too. Otherwise each removal would leave another dead segment.
+            // The control records may log a removal of segments, which frees space. Leave room to log the removal of the previous segment
+            // too. Otherwise each removal would leave another dead segment.
             file = await directory.CreateAsync(unfinished, capacity = least + (2 * LengthOf(controls)));
         }
 
@@ -317,7 +330,7 @@ internal sealed class SegmentLog(
         }
     }
 
-    /// <summary>A full disk is an answer to a write. In any other place it leaves unknown what is durable.</summary>
+    /// <summary>Only a write can be refused cleanly for lack of space. Anywhere else, a full disk leaves unknown what is durable.</summary>
     private static IOException NotFull(StoreFullException exception) => new(exception.Message, exception);
 
     private static async ValueTask NotFullAsync(ValueTask call)

@@ -1,3 +1,19 @@
+// Cluster time is the time that a majority of the members' machines show. Deadlines, expiry and timestamps use it, so that one wrong clock
+// does no harm. ClusterClock keeps it, ClockVote computes it, and this class decides when to hold a vote.
+//
+// Invariants:
+// 1. The time follows the machine's uptime. A jump of the machine's clock does not move it: only a vote, a peer's checked time or the
+//    stored time of the last process does. Those may move it back, so it is not monotonic.
+// 2. A vote uses only readings that were requested for it, because an older one may be from before a jump. Each counts as an interval as
+//    wide as its round trip.
+// 3. A vote in which a majority answers leaves the time within the tolerance of the bounds that their machines' clocks set. Their corrected
+//    times set no bounds, or nodes that had once agreed on a wrong time would confirm it to each other forever.
+// 4. Without a majority, a node follows no peer that is less trusted than itself. Once the stored time is loaded, its trust never falls.
+// 5. A node stores its time only after a majority has agreed on it. After a reboot, the stored time only shows whether the clock was set
+//    back.
+// 6. The hybrid logical clock is reset only when a time that was never agreed is moved back. Once the time is agreed, the process's
+//    timestamps keep rising even if the time falls.
+
 using OrleansKv.Membership;
 using OrleansKv.Ring;
 using OrleansKv.Storage.States;
@@ -6,8 +22,8 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Time;
 
 /// <summary>
-/// Keeps a node's <see cref="ClusterClock"/> right. Gossip shows whether clocks differ, and only then are members asked for a vote. A
-/// vote uses fresh readings alone: an old one may be from before a jump. It does nothing in a host with a clock of its own.
+/// Keeps a node's <see cref="ClusterClock"/> right. It holds a vote only if gossip shows that clocks differ, or the node's own time is off
+/// or not agreed. It does nothing in a host with a clock of its own.
 /// </summary>
 internal sealed class ClockSync(
     TimeProvider time, HybridLogicalClock timestamps, CurrentRing ring, ActiveNodes nodes, NodeStates states, IGrainFactory grains,

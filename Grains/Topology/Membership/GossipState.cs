@@ -1,10 +1,26 @@
+// Membership by gossip, with a phi accrual failure detector. Nodes exchange digests, and then the records that one of them lacks. The
+// result decides whom a request waits for. It never changes the ring.
+//
+// Invariants:
+// 1. Only a member itself raises its incarnation, its heartbeat and the version of its facts. Others can only mark an incarnation as down.
+// 2. Of two records, the higher incarnation wins. Within one incarnation, status, heartbeat and facts each only move forward. So the merge
+//    is a join, and lost, repeated or reordered messages do no harm.
+// 3. A suspicion is one node's opinion of one incarnation, and a newer heartbeat clears it. Down is part of the record and spreads, and
+//    only a higher incarnation clears it.
+// 4. A node declares a member down only when it and a majority of the members that are not down have suspected it for SuspicionTime. The
+//    opinions of suspected members do not count. So a minority that is cut off declares nobody down. With a timeout alone, it would declare
+//    all others down, and spread that when the partition heals.
+// 5. A node that hears that it is suspected or down, or of a record of itself that is ahead of its own, refutes that with a higher
+//    incarnation.
+// 6. A node that was paused itself judges nobody until its next round, and does not count the pause as the others' silence.
+
 using OrleansKv.Ring;
 
 namespace OrleansKv.Membership;
 
 /// <summary>
-/// What a node knows and believes of all members, and its side of the gossip: digests, then deltas, push and pull. Pure: times are
-/// arguments, by a clock that does not jump; for one thread at a time. This part holds the records; the other the failure detector.
+/// A node's view of all members, and its side of push-pull gossip. Times are arguments, from a monotonic clock. Not thread-safe. This part
+/// holds the records, and the other part detects failures.
 /// </summary>
 internal sealed partial class GossipState
 {
@@ -20,7 +36,7 @@ internal sealed partial class GossipState
 
     /// <summary>The state of a node that starts.</summary>
     /// <param name="node">The node's name, one of the members'.</param>
-    /// <param name="incarnation">Its incarnation, higher than in its earlier lives.</param>
+    /// <param name="incarnation">Its incarnation, higher than in any earlier process.</param>
     /// <param name="members">The members that are known beforehand.</param>
     /// <param name="options">The settings.</param>
     /// <param name="random">Chooses peers.</param>
@@ -42,13 +58,13 @@ internal sealed partial class GossipState
     /// <summary>How many members the node knows, itself included.</summary>
     public int Count => _members.Count;
 
-    /// <summary>What is known of a member; null of one that was never heard of.</summary>
+    /// <summary>A member's record; null for an unknown node.</summary>
     public MemberRecord? Find(string node) => _byName.GetValueOrDefault(node)?.Record;
 
-    /// <summary>What is believed of a member; null of one that was never heard of.</summary>
+    /// <summary>A member's status, including this node's own suspicion; null for an unknown node.</summary>
     public MemberStatus? StatusOf(string node) => _byName.GetValueOrDefault(node)?.Status;
 
-    /// <summary>Forgets members, for good: what others say of them is not listened to.</summary>
+    /// <summary>Forgets members for good, and ignores later gossip about them.</summary>
     public void Forget(IEnumerable<string> nodes)
     {
         foreach (var node in nodes)
@@ -124,18 +140,20 @@ internal sealed partial class GossipState
         }
     }
 
-    /// <summary>Opens an exchange: what is known, in short; where that is too much for a message, a part that begins anywhere, and the node itself.</summary>
+    /// <summary>
+    /// The digest that opens an exchange. If not all members fit, it has this node and a run of others from a random start.
+    /// </summary>
     public GossipDigest Digest()
     {
         RefreshOpinions();
         var count = Math.Min(_members.Count, _options.MaxDigests);
-        // From anywhere on: what a bounded answer leaves out is different each time.
+        // A random start, so that a bounded reply leaves out other members each time.
         var members = Enumerable.Range(_random.Next(_members.Count), _members.Count).Select(at => _members[at % _members.Count]);
         var others = members.Where(member => member != _self).Take(count - 1).Select(static member => member.Record.Digest());
         return new GossipDigest([Own.Digest(), .. others], count == _members.Count);
     }
 
-    /// <summary>Takes what a digest has newer, and makes the answer to it.</summary>
+    /// <summary>Merges what is newer in a digest, and builds the reply.</summary>
     public GossipReply Answer(GossipDigest digest, TimeSpan now)
     {
         RefreshOpinions();
@@ -174,7 +192,7 @@ internal sealed partial class GossipState
         return new GossipReply(newer.ToImmutable(), [.. records.Take(_options.MaxRecords)], [.. wanted.Take(_options.MaxRecords)]);
     }
 
-    /// <summary>Takes the answer to a digest; returns what it asked for, or null when that is nothing.</summary>
+    /// <summary>Merges the reply to a digest. Returns the records that it asks for; null if there are none.</summary>
     public GossipDelta? Receive(GossipReply reply, TimeSpan now)
     {
         foreach (var newer in reply.Newer)
@@ -211,7 +229,7 @@ internal sealed partial class GossipState
             [.. suspecting[member.Suspicion].Order(StringComparer.Ordinal)]))];
     }
 
-    /// <summary>A digest is news only of the incarnation that is known; facts that are newer come as a record.</summary>
+    /// <summary>Merges a digest, which counts only for the known incarnation. Newer incarnations and facts arrive as records.</summary>
     private void Merge(Member member, MemberDigest received, TimeSpan now)
     {
         if (member == _self) Defend(received);

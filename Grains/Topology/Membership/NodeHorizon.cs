@@ -1,3 +1,18 @@
+// The reaping horizon is a watermark, by which a node finds out that it has started on an old copy of its store. Such a copy may hold
+// versions whose tombstones the cluster has reaped, and repair would spread them again.
+//
+// Invariants:
+// 1. After all nodes have confirmed a dead key, and before it is removed, each of them durably promises a number above all earlier ones.
+//    Then each stores that this horizon is reached. So a copy that holds an older version of the key has a lower promise.
+// 2. The promise and the reached horizon never fall. A node is behind while it knows of a reached horizon above its promise. Nodes tell
+//    each other the horizon in the handshake, before any other call.
+// 3. A node that is behind promises nothing, and withholds each range until it has removed the reaped versions from it. The withholding
+//    begins in memory, without a wait for the disk.
+// 4. A range is released only if it was cleared up to the latest known horizon. A later horizon withholds all ranges again.
+// 5. A node that is behind raises its promise only when all ranges are cleared, so it is still behind after a crash.
+// 6. A node without keys holds nothing that was reaped, so it adopts a horizon at once. The exception is an established member that has met
+//    a peer which does not know the horizon yet, and could send it such versions.
+
 using OrleansKv.AntiEntropy;
 using OrleansKv.Reaping;
 using OrleansKv.Ring;
@@ -7,16 +22,7 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.Membership;
 
-/// <summary>
-/// Finds out that the node's store may hold versions that the cluster has reaped. Safe on any thread. The invariants:
-/// <list type="number">
-/// <item>Before a dead key is removed, and after all nodes have confirmed it, each of them durably promises a higher number than any
-/// before. Then each stores that this horizon is reached. So a copy that holds an older version of the key has a lower promise.</item>
-/// <item>A node that hears of a horizon above its promise is behind. Nodes tell each other in the handshake, before any other call.</item>
-/// <item>A node that is behind withholds each range until it has removed the reaped versions, and promises nothing meanwhile.</item>
-/// <item>Only the end of that raises its promise. So it is still behind after a crash.</item>
-/// </list>
-/// </summary>
+/// <summary>A node's promised and reached horizon. Safe on any thread.</summary>
 internal sealed class NodeHorizon(
     NodeStates states, INodeStore store, CurrentRing ring, RangeCompleteness completeness, ILocalSiloDetails silo)
 {
@@ -94,14 +100,14 @@ internal sealed class NodeHorizon(
         }
     }
 
-    /// <summary>Says that a range holds nothing that was reaped up to a horizon. It does not count if a later one was heard of.</summary>
+    /// <summary>Releases a range that is cleared of all that was reaped up to a horizon, unless a later horizon is known by now.</summary>
     public void Cleared(int range, ReapHorizon horizon)
     {
         lock (_lock)
             if (_state.Reached == horizon) completeness.Release(range);
     }
 
-    /// <summary>The same for all ranges.</summary>
+    /// <summary>The same for all ranges. It also raises the promise.</summary>
     public void ClearedAll(ReapHorizon horizon)
     {
         lock (_lock)

@@ -1,3 +1,21 @@
+// A range moves from its old home replicas to its new ones in phases. While it is filling, reads use the old replicas, and while it is
+// switching, the new. In both, a write needs a joint quorum: one of the old replicas and one of the new. From draining on, requests use
+// only the new. RingProgress advances the phases. The quorums below are strict, with R + W > N.
+//
+// Invariants:
+// 1. Each change of a range's phase or home replicas gives it a new version. Nodes with the same version have the same layout, and a
+//    replica refuses a request with an older version than its own.
+// 2. A range advances only when all its old and new replicas, except removed nodes, have stored the current phase. So requests that are two
+//    phases apart cannot both be served.
+// 3. Every write quorum of one phase shares a node with every read quorum of the same phase and of the adjacent ones.
+// 4. Reads switch only after each added replica has copied the range from every old one during filling. A write that was acknowledged
+//    before filling was on W old replicas by then, so every added replica has it. At most N - W of the new replicas lack it, which is less
+//    than R.
+// 5. Cancellation is symmetric. A range returns from switching to filling, and then the new replicas drain instead of the old. The old ones
+//    lack nothing, because every write in those phases needed their quorum.
+// 6. All this holds for every N from 1 to 7, since the old and the new replicas are the first N nodes of two lists. In a shorter list, a
+//    quorum is capped at the list's length, and still intersects.
+
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
@@ -6,15 +24,14 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Ring;
 
 /// <summary>
-/// Where a key range lies at one version of it. While it moves there are two preference lists: reads go by one of them, writes by both, so that each quorum meets
-/// those of requests that are a phase behind or ahead (docs/internals/ring-changes.md). Of each list only the home replicas of a bucket of
-/// the most (<see cref="BucketRules.MaxN"/>) are kept here.
+/// The placement of a key range at one version. While the range moves, it has two preference lists. Of each, only the first
+/// <see cref="BucketRules.MaxN"/> nodes are kept here.
 /// </summary>
-/// <param name="version">The version of the range: of two nodes with the same one, both have this layout.</param>
+/// <param name="version">The range's version.</param>
 /// <param name="range">The range.</param>
-/// <param name="phase">How far the move is.</param>
-/// <param name="from">The ring that it comes from; the one that it lies by where it does not move.</param>
-/// <param name="to">The ring that it goes to, or lies by.</param>
+/// <param name="phase">The phase of the move.</param>
+/// <param name="from">The ring that it moves from; its present ring if it does not move.</param>
+/// <param name="to">The ring that it moves to; its present ring if it does not move.</param>
 internal sealed class RangeLayout(long version, int range, MovePhase phase, HashRing from, HashRing to)
 {
     private readonly ImmutableArray<string>? _from = ReferenceEquals(from, to) ? null : [.. from.HomeReplicas(range, BucketRules.MaxN)];
@@ -35,19 +52,19 @@ internal sealed class RangeLayout(long version, int range, MovePhase phase, Hash
     /// <summary>The version of the range.</summary>
     public long Version => version;
 
-    /// <summary>How far it is, if it moves.</summary>
+    /// <summary>The phase of the move.</summary>
     public MovePhase Phase => phase;
 
-    /// <summary>The home replicas, of a bucket of the most, where the range comes from; <see cref="To"/> when it does not move.</summary>
+    /// <summary>The old home replicas for the highest N; <see cref="To"/> if the range does not move.</summary>
     public ImmutableArray<string> From => _from ?? To;
 
-    /// <summary>The home replicas, of a bucket of the most, where the range goes to, or is.</summary>
+    /// <summary>The new home replicas for the highest N, or the present ones if the range does not move.</summary>
     public ImmutableArray<string> To { get; } = [.. to.HomeReplicas(range, BucketRules.MaxN)];
 
-    /// <summary>The home replicas that reads go by, of a bucket of the most: the first of a preference list.</summary>
+    /// <summary>The home replicas that reads use, for the highest N.</summary>
     public ImmutableArray<string> ReadList => phase == MovePhase.Filling ? From : To;
 
-    /// <summary>The home replicas, likewise, that writes go to beside those of <see cref="ReadList"/>; null unless there are any.</summary>
+    /// <summary>The home replicas of which a write needs a second quorum, besides <see cref="ReadList"/>; null if it needs none.</summary>
     public ImmutableArray<string>? OtherWriteList => phase switch
     {
         MovePhase.Filling => To,
@@ -56,7 +73,8 @@ internal sealed class RangeLayout(long version, int range, MovePhase phase, Hash
     };
 
     /// <summary>
-    /// Every node that may be asked, once each: first the preference list that <see cref="ReadList"/> begins, then the other one. It is not made before it is asked for, since only fallbacks need it.
+    /// Every node that may be asked, once each: first the preference list that begins with <see cref="ReadList"/>, then the other. It is
+    /// computed on demand, since only fallbacks need it.
     /// </summary>
     public ImmutableArray<string> PreferenceList => phase switch
     {
@@ -65,15 +83,13 @@ internal sealed class RangeLayout(long version, int range, MovePhase phase, Hash
         _ => to.PreferenceList(range),
     };
 
-    /// <summary>
-    /// The least N by which a node is a home replica that gets writes, less one; <see cref="int.MaxValue"/> for a node that never does.
-    /// </summary>
+    /// <summary>A node's lowest index in the lists that get writes; <see cref="int.MaxValue"/> if it is in none.</summary>
     public int PlaceOf(string node) => Math.Min(PlaceIn(ReadList, node), OtherWriteList is { } other ? PlaceIn(other, node) : int.MaxValue);
 
     /// <summary>The nodes that get writes of a bucket of n home replicas, once each.</summary>
     public IEnumerable<string> WriteHomes(int n) => OtherWriteList is { } other ? ReadList.Take(n).Union(other.Take(n)) : ReadList.Take(n);
 
-    /// <summary>True for a node that becomes a home replica, of a bucket of some N up to <paramref name="most"/>, which it was not.</summary>
+    /// <summary>True if the node must copy the range: it becomes a home replica for some N up to <paramref name="most"/>.</summary>
     public bool IsFilled(string node, int most) => phase == MovePhase.Filling && PlaceIn(To, node) is var place && place < most
         && (place < PlaceIn(From, node) || (place >= _raisedPlaces.From && place < _raisedPlaces.To));
 
@@ -95,7 +111,7 @@ internal sealed class RangeLayout(long version, int range, MovePhase phase, Hash
 
     private RaisedQuorums? RaiseOf(string bucket) => Raise?.Buckets.GetValueOrDefault(RegisterRecords.OwnerOf(CellNames.OwnerOf(bucket)));
 
-    /// <summary>True for a node that has been a home replica, of a bucket of some N up to <paramref name="most"/>, which it is no more.</summary>
+    /// <summary>True if the node must hand off keys: it stops being a home replica for some N up to <paramref name="most"/>.</summary>
     public bool IsDrained(string node, int most) => phase == MovePhase.Draining && PlaceIn(From, node) is var place && place < most && place < PlaceIn(To, node);
 
     /// <summary>The place of a node in a list; <see cref="int.MaxValue"/> when it is not there.</summary>
