@@ -1,3 +1,15 @@
+// Anti-entropy (DeCandia et al., "Dynamo", section 4.7). In an exchange, two replicas of a key range compare their Merkle trees, and copy
+// the keys that differ. These invariants hold:
+//
+// 1. An exchange only merges version sets. So it is safe to repeat and to run beside client writes.
+// 2. Both replicas have the same version of the range, and compare only the buckets that both should hold.
+// 3. Only the initiator keeps state. Any step may fail: what was stored stays, and the next exchange finds what still differs.
+// 4. A replica refuses a batch of linearizable records if it has reaped registers since the batch was read, because the batch could bring
+//    one back. The initiator then reads the batch again.
+// 5. A key that is marked as damaged is in no tree. So the next exchange brings it back from a replica that has it.
+// 6. A replica that has no room for new keys still has its present keys repaired. The exchange then fails, and so does not count as a
+//    completed comparison.
+
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
 using OrleansKv.Transfer;
@@ -6,12 +18,9 @@ using OrleansKv.Versioning;
 namespace OrleansKv.AntiEntropy;
 
 /// <summary>
-/// One exchange of a range, from the side that begins it. The roots are compared first. Where they differ, the two descend in turn: each sends its hashes of the
-/// children of what differed last, so that two round trips lead to the leaves. Then the keys of differing leaves are listed with their
-/// digests, and of those keys alone version sets go to and fro, a bounded batch at a time: what the peer holds is joined with the own, and what it
-/// lacks of the result goes back; or, where only pushes are wanted, nothing comes here. Nothing is remembered between steps but on this
-/// side, every step may fail, and another exchange takes up what is left. The bandwidth limit is told of bytes that were moved,
-/// and completes when more may be.
+/// The initiator's side of one exchange. The two sides descend their trees in turn, each sending the children of the hashes that differed,
+/// so two round trips reach the leaves. Then they list the digests in the differing leaves, and copy the differing keys in bounded batches.
+/// The initiator pulls first, and pushes back what the peer lacks of the merged sets. A push-only exchange pulls nothing.
 /// </summary>
 internal sealed class RangeExchange(
     ExchangeScope scope,
@@ -72,7 +81,7 @@ internal sealed class RangeExchange(
 
         return [];
 
-        // What the own replica holds nothing of there is nothing to push of: a fallback has few keys of a range.
+        // A push-only exchange skips the subtrees that are empty here. A fallback has few keys of a range, so most are.
         ImmutableArray<TreeHash> Own(TreeReply reply) => [.. Checked(reply, _own).Where(node => !pushesOnly || node.Hash != 0)];
     }
 
@@ -218,7 +227,7 @@ internal sealed class RangeExchange(
     }
 }
 
-/// <summary>What an exchange came to.</summary>
+/// <summary>The outcome and the traffic of an exchange.</summary>
 internal sealed class ExchangeResult
 {
     /// <summary>Messages between the nodes, both directions together.</summary>
@@ -246,5 +255,5 @@ internal sealed class ExchangeResult
     public bool WasUnprepared { get; set; }
 }
 
-/// <summary>An exchange that could not be brought to its end. What it has repaired until then stays.</summary>
+/// <summary>An exchange has failed. The repairs that it made before remain.</summary>
 internal sealed class ExchangeFailedException(string message) : Exception(message);

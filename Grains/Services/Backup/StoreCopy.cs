@@ -37,7 +37,7 @@ internal sealed class StoreCopy(string source, string target)
     public static bool IsStore(string directory) => Directory.Exists(directory) && List(directory).Count > 0;
 
     /// <summary>How many files of a log store are in a directory; 0 when there is no such directory.</summary>
-    /// <remarks>Backups of earlier releases have index snapshots, and their manifests count them.</remarks>
+    /// <remarks>Backups of releases before 0.3.0 have index snapshots, and their manifests count them.</remarks>
     public static int FilesIn(string directory) =>
         Directory.Exists(directory) ? NamesIn(directory).Count(static name => IsSegment(name) || IndexUpkeep.IsSnapshot(name)) : 0;
 

@@ -1,3 +1,17 @@
+// A deletion of many keys is a range tombstone in the catalog: a bucket, a prefix and a cutoff. Versions in its scope with a timestamp up
+// to the cutoff count as gone. SweepGrain removes them from each node's store. These invariants hold:
+//
+// 1. The cutoff is at least the clock of each node in a quorum: a majority of the nodes and, unless the bucket is eventual, a write quorum
+//    of every range. Nothing is deleted if those clocks differ by more than MaxClockDrift.
+// 2. A deletion is acknowledged only after it is in the catalog, and such a quorum has stored it. Once it may be in the catalog, a failure
+//    has an unknown outcome.
+// 3. Every node sweeps its own store, the keys that it holds for others included. So a deletion does not depend on the node that started
+//    it.
+// 4. A deletion is finished only after every node of the ring has durably recorded its sweep. A node whose store has lost records sweeps
+//    again, also for finished deletions.
+// 5. A finished deletion is forgotten only while all nodes answer, none must sweep for it, and no link still needs it. It stays at least
+//    for ConfirmedFor, and for the grace period too unless the table is over half full.
+
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Reaping;

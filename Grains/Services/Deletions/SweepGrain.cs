@@ -58,7 +58,7 @@ internal sealed class SweepGrain(
         if (await AdvanceAsync() is { } error) logger.DeletionsNotSynced(peers.Node, error.Detail);
     }
 
-    /// <summary>Both steps need every node's word. One that has found damage sweeps again, also for finished deletions.</summary>
+    /// <summary>Finishes or forgets deletions. Both need a report from every node, since one that has found damage sweeps again.</summary>
     private async Task<RequestError?> AdvanceAsync()
     {
         var own = table.Unfinished.RemoveAll(each => !journal.Swept.Contains(each.Id));

@@ -1,3 +1,17 @@
+// Hinted handoff (DeCandia et al., "Dynamo", section 4.6). HintSender delivers the writes that have hints. HandOver sends and drops the
+// foreign keys, which are those of which this node is no home replica. These invariants hold:
+//
+// 1. A hint only names a key, and the write itself is durable in the holder's replica. So losing a hint loses no data: a periodic sweep
+//    finds the foreign keys that have none.
+// 2. A delivery is a merge of version sets, so it is safe to repeat and to run beside client writes.
+// 3. A foreign key is dropped only after each of its home replicas has been sent what it lacks. While the range moves, that includes both
+//    lists. Nodes that were removed from the ring are not waited for, but at least one other node must have been sent the key.
+// 4. A key is dropped only if it is unchanged since it was listed, and has no hint and no write in flight. The range's version must be the
+//    same, and the home replicas must have confirmed the catalog, so that the key is still foreign.
+// 5. A replica starts a new epoch before it drops a version that it may have minted. So no later dot covers a version that it has
+//    forgotten.
+// 6. A node that was removed from the ring sends nothing and drops nothing.
+
 using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
@@ -9,9 +23,8 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Handoff;
 
 /// <summary>
-/// Hands over, range by range, what the node holds and is no home replica of: what it took as a fallback (DeCandia et al., "Dynamo",
-/// section 4.6) or by an older ring, and ranges that have moved to other nodes. It sends the home replicas what they lack, then drops what
-/// has stayed as it was meanwhile and what no hint stands for. Used from the turns of the anti-entropy grain.
+/// Hands over the node's foreign keys, range by range: those that it took as a fallback or under an older ring, and those of ranges that
+/// have moved away. Runs in the turns of the anti-entropy grain.
 /// </summary>
 internal sealed class HandOver(
     INodeStore store,
@@ -28,16 +41,16 @@ internal sealed class HandOver(
     private const int FailuresToLog = 3;
     private const int KeysPerDrop = 256;
 
-    /// <summary>Each key that gets its hint again is read, within the time of one call.</summary>
+    /// <summary>Recreating a hint reads its key, and a page must fit into the timeout of one call.</summary>
     private const int HintsPerPage = 1_024;
 
     /// <summary>A page is as long as this many lists of an exchange. Each page may cost an epoch.</summary>
     private const int ListsPerPage = 4;
 
-    /// <summary>The time between two attempts at a range, in which more may come together that can go.</summary>
+    /// <summary>The time between two attempts at a range, so that each attempt drops a batch of keys.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(3);
 
-    /// <summary>So often a range is looked at whose keys wait for a node that is away, and the store while ranges move.</summary>
+    /// <summary>The interval between checks of a range that waits for an absent node, and between sweeps while ranges move.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
 
     private readonly SortedDictionary<int, HeldRange> _ranges = [];
@@ -49,7 +62,7 @@ internal sealed class HandOver(
     private long _catalogVersion;
     private bool _isLookDue;
 
-    /// <summary>When the last look through the store began, and the last one that left nothing to hand over.</summary>
+    /// <summary>When the last sweep of the store began, and when the last one began that left nothing to hand over.</summary>
     private TimeSpan? _lookedAt;
     private TimeSpan? _nothingSince;
 
@@ -59,14 +72,16 @@ internal sealed class HandOver(
     public bool MayHoldKeys => !_hasRun || !hints.IsEmpty
         || _ranges.Values.Any(static held => held.Keys > 0 || held.Failures > 0 || held is { Keys: null, IsFound: false });
 
-    /// <summary>Goes on where it is time to, one range after the other; also with ranges that have moved, if that is wanted.</summary>
+    /// <summary>
+    /// Starts a pass over the ranges that are due, unless one is running. Ranges that have moved are included on request.
+    /// </summary>
     public void Continue(bool withMoves)
     {
         _withMoves = withMoves;
         if (_running.IsCompleted && !ring.Snapshot.IsRemoved(peers.Node)) _running = RunAsync();
     }
 
-    /// <summary>How far the node is with each range that moves and that it has a part in: exchanges fill those that come to it.</summary>
+    /// <summary>The node's progress with each moving range that it must fill or drain.</summary>
     public ImmutableArray<RangeMoveReport> Report(ExchangeSchedule schedule)
     {
         var snapshot = ring.Snapshot;
@@ -85,8 +100,8 @@ internal sealed class HandOver(
     }
 
     /// <summary>
-    /// A new home replica has all once it was compared, at this version of the range, with every home replica that writes went to before:
-    /// none of those takes writes by an earlier version then.
+    /// A new home replica is filled once it has had an exchange with every former home replica, at this version of the range. From then on,
+    /// none of those accepts a write under an earlier version.
     /// </summary>
     private RangeMoveReport Filled(RingSnapshot snapshot, int range, RangeLayout layout, IEnumerable<ExchangePair> pairs)
     {
@@ -101,7 +116,7 @@ internal sealed class HandOver(
     {
         if (!_ranges.TryGetValue(range, out var held) || held.Version != version)
             return new RangeMoveReport(range, version, false, 0, "it has not looked yet");
-        // What it keeps of other ranges must be gone as well before a node may leave.
+        // A node may leave only when its hints and its foreign keys of other ranges are gone too.
         var isDone = held.Keys == 0 && (snapshot.IsMemberAt(range, peers.Node) || (hints.IsEmpty && _nothingSince > held.Since));
         var waitsFor = isDone ? null : held.WaitsFor ?? (hints.IsEmpty ? "it looks whether it holds anything else" : "it still keeps writes for other nodes");
         return new RangeMoveReport(range, version, isDone, held.Keys ?? 0, waitsFor);
@@ -116,7 +131,7 @@ internal sealed class HandOver(
             // Ranges that have moved first: a change of the ring waits for them.
             foreach (var range in _ranges.Keys.OrderByDescending(IsDrained).ToList())
             {
-                // By another ring there is other work, and none for a node that was removed: its data may be what the others have forgotten.
+                // A new ring changes the work. A node that it has removed must stop: it may hold values that the others have reaped.
                 if (!ReferenceEquals(ring.Snapshot, snapshot)) break;
                 var held = Note(range, Now);
                 if (Now >= held.Due && (_withMoves || !IsDrained(range))) await TryHandOverAsync(range, held);
@@ -133,14 +148,14 @@ internal sealed class HandOver(
         }
     }
 
-    /// <summary>Takes note of ranges of which there may be something to hand over.</summary>
+    /// <summary>Finds the ranges that may have foreign keys.</summary>
     private async Task FindAsync()
     {
         var snapshot = ring.Snapshot;
         foreach (var range in hints.TakeLeft()) (Note(range, Now + Pause).LeftOut, _nothingSince) = (null, null);
         foreach (var range in Enumerable.Range(0, snapshot.IsMoving ? snapshot.KeyRanges : 0).Where(IsDrained)) Note(range, Now);
         var interval = snapshot.IsMoving && handoff.SweepInterval > LongestWait ? LongestWait : handoff.SweepInterval;
-        // A change of the ring waits for a node that leaves to have looked whether there is anything else.
+        // A change of the ring waits for a leaving node's sweep, so that sweep is not delayed.
         var isLeaving = _ranges.Any(range => range.Value.Since >= _lookedAt && !snapshot.IsMemberAt(range.Key, peers.Node));
         // A node that has missed a smaller N took writes as a home replica, and so has no hints for them.
         var (catalog, seen) = (peers.Catalog.State, _catalogVersion);
@@ -167,18 +182,20 @@ internal sealed class HandOver(
         var failure = await Fallible.FailureOfAsync(
             async () => held.WaitsFor = await HandOverAsync(range, held), "a call was not answered in time");
         (held.WaitsFor, held.Failures) = failure is null ? (held.WaitsFor, 0) : (failure, held.Failures + 1);
-        // One failure is no trouble: other nodes may not have heard of the ring yet. What lasts is logged once.
+        // A single failure is normal, since other nodes may not know the ring yet. A lasting one is logged once.
         if (held.Failures == FailuresToLog) logger.NotDrained(range, failure!);
         if (held.WaitsFor is null && !IsDrained(range)) _ranges.Remove(range);
     }
 
-    /// <summary>A node that has missed a bucket's larger N takes its own keys for those of others. The home replicas know.</summary>
+    /// <summary>
+    /// A node that has missed a raise of N mistakes its own keys for foreign ones. So it syncs its catalog with the home replicas first.
+    /// </summary>
     private async Task<bool> IsStillForeignAsync(CatalogState listedBy, IEnumerable<string> homes) =>
         (peers.Sync is not { } sync || !(await Task.WhenAll(homes.Select(sync.WithAsync))).Contains(false))
         && (peers.Catalog.State.Version == listedBy.Version || !peers.Catalog.State.Buckets.Values.Any(
             each => each.KindSince > listedBy.Version || (each.Raise?.SwitchedAt ?? each.Raised?.SwitchedAt) > listedBy.Version));
 
-    /// <summary>Returns why something is left of a range; null when nothing is, or nothing but what hints see to.</summary>
+    /// <summary>Returns why foreign keys remain in the range; null if none do, or only those that have hints.</summary>
     private async Task<string?> HandOverAsync(int range, HeldRange held)
     {
         var (layout, isDrained) = (ring.Snapshot.LayoutOf(range), IsDrained(range));
@@ -205,7 +222,7 @@ internal sealed class HandOver(
             {
                 if (await ShareAsync(range, held, layout, homes[true], (leaf, page.NextLeaf)) is { } delay) return delay;
                 if (!await IsStillForeignAsync(listedBy, homes[true])) return "the catalog is not confirmed yet";
-                // Few of a fallback's at once: what it minted itself is looked for among them.
+                // A fallback drops small batches, because it reads each key to learn whether it minted a version of it.
                 foreach (var some in page.Keys.Chunk(isDrained ? KeysPerDrop : ReplicaHandOver.MaxReadToDrop))
                 {
                     begun = Now;
@@ -247,7 +264,7 @@ internal sealed class HandOver(
         foreach (var home in homes)
         {
             held.WaitsFor = $"it compares with node {home}";
-            // The first that is left gets what those before it would.
+            // The first home replica that was not removed also gets the keys of the removed ones before it.
             var isFirst = layout.WriteHomes(layout.PlaceOf(home)).All(ring.Snapshot.IsRemoved);
             var scope = new ExchangeScope(held.Version, isFirst ? 1 : layout.PlaceOf(home) + 1);
             var (own, peer) = (peers.ChannelTo(range, peers.Node), peers.ChannelTo(range, home));
@@ -271,21 +288,21 @@ internal sealed class HandOver(
 
     private Task<T> WaitAsync<T>(ValueTask<T> call) => call.AsTask().WaitAsync(options.CallTimeout, peers.Time);
 
-    /// <summary>A range of which the node may hold what belongs to others.</summary>
+    /// <summary>A range in which the node may hold foreign keys.</summary>
     private sealed record HeldRange(long Version, TimeSpan Since)
     {
         public TimeSpan Due { get; set; }
 
-        /// <summary>True for one that was found in the store, until it is looked at: its keys may have had hints once.</summary>
+        /// <summary>True if a sweep found the range, until all its pages are listed. Its keys may have lost their hints.</summary>
         public bool IsFound { get; set; }
 
-        /// <summary>How many keys the node holds of it for others; null when it has not looked yet.</summary>
+        /// <summary>The number of foreign keys; null before the first listing.</summary>
         public long? Keys { get; set; }
 
-        /// <summary>The home replicas that were away when the others were sent what they lacked; null when these may lack some.</summary>
+        /// <summary>The home replicas that were unreachable at the last push; null if the reachable ones may lack keys too.</summary>
         public IEnumerable<string>? LeftOut { get; set; }
 
-        /// <summary>In a row.</summary>
+        /// <summary>The number of consecutive failed attempts.</summary>
         public int Failures { get; set; }
 
         public string? WaitsFor { get; set; }

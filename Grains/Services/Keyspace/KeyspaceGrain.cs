@@ -1,3 +1,14 @@
+// SCAN, DBSIZE and FLUSHDB walk a Redis database, which is a linearizable bucket. QuorumScan asks the replicas. These invariants hold:
+//
+// 1. A cursor is a position in the order (key range, top bits of the key's hash), which no write or change of the ring alters. So it needs
+//    no state, and any node can continue it.
+// 2. The cursor passes a position only after a majority of its range's replicas has answered for it. So a key that exists during a whole
+//    scan is returned exactly once. A scan is no snapshot: other keys may or may not be returned.
+// 3. If a majority of the replicas holds the same record of a key, the scan goes by that record. Otherwise a linearizable read decides
+//    whether the key exists.
+// 4. A flush deletes each key that it finds by consensus, so it does not depend on clocks. It is not atomic.
+// 5. A scan, a count or a flush never creates a database.
+
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using OrleansKv.Catalog;

@@ -1,3 +1,18 @@
+// Reaping is the garbage collection of dead keys: tombstones and expired values. It must never let an older value come back. These
+// invariants hold:
+//
+// 1. A key is dead only by the slowest clock of the nodes that answered, and after its grace period if it needs one.
+// 2. A key is removed only after two confirmations. Each finds the same version set on all home replicas, with no write in flight, and no
+//    copy on any other node that answered.
+// 3. A plain key is confirmed only while all nodes answer. If one is absent or the ring changes, its confirmations start again.
+// 4. The confirmations are ConfirmedFor apart, so that older versions in flight have arrived, and a link's backlog adds to that. Without a
+//    link, two seconds are enough for a register and for a value that replaced nothing.
+// 5. Nothing is reaped while the range moves or a restore runs. A replica checks the range's version, the digest and the writes in flight,
+//    and starts the removal, all in one turn.
+// 6. A watermark is durable before the removal. For registers it is the acceptor's floor, which refuses late messages. For plain keys it is
+//    the horizon, which exposes an old copy of a store.
+// 7. The first home replica removes its copy last. If another one fails to remove its copy, anti-entropy spreads the dead key again.
+
 using System.Collections.Concurrent;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
@@ -16,8 +31,8 @@ internal sealed class RangeReapers : ConcurrentDictionary<int, RangeReaper>;
 internal readonly record struct ReapTally(long Pending, int Confirmed, int Reaped);
 
 /// <summary>
-/// Reaps a range at its first home replica. It takes all keys that ended before the round's time, in pages of hashes. A key goes when,
-/// twice, all home replicas hold the same version set and all other nodes nothing. To be made in the replica's turns.
+/// Reaps a range at its first home replica. It pages through the hashes of all keys that ended before the round's time. Construct it in a
+/// turn of the replica.
 /// </summary>
 internal sealed class RangeReaper(Replica replica, ReplicaIndexes indexes, ReplicaCheck check, ReplicaReaping own, Peers peers)
 {
@@ -100,7 +115,7 @@ internal sealed class RangeReaper(Replica replica, ReplicaIndexes indexes, Repli
         }
         catch (IOException) when (changed.Exists(static key => key.ConfirmedAt is null))
         {
-            // A register that had to stay is dated so far ahead.
+            // This also voids the confirmations of registers that had to stay, which are dated up to ConfirmedFor ahead.
             _validFrom = Now + round.Options.ConfirmedFor;
             throw;
         }
@@ -119,7 +134,7 @@ internal sealed class RangeReaper(Replica replica, ReplicaIndexes indexes, Repli
                 removable.Add(key.Held);
                 floor = Math.Max(floor, ballot);
             }
-            // So that it is not read again in each round.
+            // A confirmation that is dated ahead keeps the next rounds from reading the key again.
             else staying.Add(key with { ConfirmedAt = Now + round.Options.ConfirmedFor });
         }
 
@@ -145,7 +160,7 @@ internal sealed class RangeReaper(Replica replica, ReplicaIndexes indexes, Repli
             : throw new ExchangeFailedException($"node {node} cannot say what it holds of range {Range}: {reply.Status}");
     }
 
-    /// <summary>The own copy goes last. If it stays, an exchange spreads it again, and a later round removes it.</summary>
+    /// <summary>Removes the keys at the other home replicas, and then the own copy of those that all have removed.</summary>
     private async Task<int> RemoveAsync(ReapRound round, Holder[] homes, PageRemoval removal)
     {
         var others = await Task.WhenAll(homes.Where(home => home.Node != peers.Node).Select(async home =>

@@ -1,3 +1,17 @@
+// Rebalancing moves key ranges from their old list of home replicas to a new one, in the phases filling, switching and draining.
+// RingProgress has the rules for the phases, and docs/internals/ring-changes.md explains them. These invariants hold:
+//
+// 1. A majority of the members decides each step, by consensus on the ring's state. So two nodes that drive the same plan only repeat work.
+//    The one exception is an operator's recovery from the loss of a majority.
+// 2. A range enters its next phase only after all home replicas of both lists have stored the present one. Nodes that were removed as dead
+//    are not waited for.
+// 3. While a range is filling or switching, writes go to both lists.
+// 4. Reads switch to the new list only after each new home replica has had an exchange with the former ones, at the range's present
+//    version.
+// 5. A former home replica drops its keys only in the draining phase, after it has pushed what the new ones lack.
+// 6. A plan that may lose acknowledged writes is committed only if the caller names the nodes that it gives up. An automatic removal never
+//    takes that risk.
+
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using OrleansKv.AntiEntropy;
@@ -11,8 +25,8 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Ring;
 
 /// <summary>
-/// Makes and carries out plans on a node. Any node takes them; the first member that can be reached, by name, sees to the progress, and when several think so nothing is lost but work: the
-/// members decide each step by a majority. Used from the turns of the ring grain.
+/// Stages and carries out plans. Any node accepts them, and the first reachable member by name drives them. Runs in the turns of the ring
+/// grain.
 /// </summary>
 internal sealed class RingChanges(
     RingAgreement agreement, CurrentRing ring, Peers peers, VersioningOptions versioning, IMemberStates members, HandoffOptions handoff,
@@ -115,13 +129,13 @@ internal sealed class RingChanges(
     /// <exception cref="RingChangeRefusedException">It cannot be.</exception>
     public Task CancelAsync(string id) => agreement.ChangeAsync(present => RingPlanning.Cancel(present, id, Now), Deadline);
 
-    /// <summary>Looks how far the nodes are, and has ranges go on that can. One look at a time.</summary>
+    /// <summary>Polls the nodes' progress, and advances the ranges that are ready. Calls must not overlap.</summary>
     public async Task ContinueAsync()
     {
         Remember();
         await CorrectIdentityAsync();
         await RemoveTheDeadAsync();
-        // All look, so that each can say what ranges wait for; one decides.
+        // Every node polls, so that each can report what the ranges wait for. Only the first member advances them.
         var snapshot = ring.Snapshot;
         // A plan that moves no range must end too.
         var isPlanOpen = snapshot.State.Plans.Any(static plan => plan.Status == RingPlanStatus.Committed);
@@ -136,7 +150,9 @@ internal sealed class RingChanges(
     private PlanRisk? RiskOf(ImmutableArray<RingChange> changes, RingSnapshot present, ISet<string> refilling) =>
         RemovalRisks.Of(changes, present, peers.Catalog.State, peers.Options.DefaultBucket, refilling);
 
-    /// <summary>A node that is up and does not say counts too. One that is away does not: the plan waits for it.</summary>
+    /// <summary>
+    /// The nodes that are being refilled. A reachable node that does not answer counts too. An absent one does not: the plan waits for it.
+    /// </summary>
     private async Task<HashSet<string>> FindRefillingAsync(ImmutableArray<RingChange> changes)
     {
         if (!changes.Any(static change => change.GivesUp)) return [];
@@ -178,7 +194,7 @@ internal sealed class RingChanges(
     private void Remember() => _known = agreement.State.Ranges.Select(static run => run.Version).Distinct()
         .ToDictionary(static version => version, version => _known.GetValueOrDefault(version, peers.Time.GetElapsedTime(0)));
 
-    /// <summary>A node whose data directory is new, or could not be read, has the members take note of that: until they have, it has no vote.</summary>
+    /// <summary>Records this node's new data directory in the ring. The node has no vote until the members have agreed on that.</summary>
     private async Task CorrectIdentityAsync()
     {
         if (agreement.State.FindMember(peers.Node)?.Identity is not { } known || agreement.Identity is not { } own || known == own) return;
@@ -186,7 +202,9 @@ internal sealed class RingChanges(
         await agreement.ChangeAsync(present => RingProgress.Advance(present, reports, Now), Deadline);
     }
 
-    /// <summary>Removes a member that has been down for as long as the options say; one at a time, and no more than they allow.</summary>
+    /// <summary>
+    /// Removes a member that has been down for longer than the configured time: one at a time, up to the configured share.
+    /// </summary>
     private async Task RemoveTheDeadAsync()
     {
         var snapshot = ring.Snapshot;
@@ -232,11 +250,11 @@ internal sealed record RingCandidates(Func<string, bool> IsUp, Func<string, (Nod
 /// <summary>Whether a node that is down is removed without anybody's command. Pure.</summary>
 internal static class AutomaticRemoval
 {
-    /// <summary>The member to remove next; null when there is none, or too many are down for it to be machines.</summary>
+    /// <summary>The member to remove next. Null if there is none, or if so many are down that a partition is the likelier cause.</summary>
     /// <param name="state">The state of the ring. While it changes nobody is removed: one at a time.</param>
     /// <param name="members">What gossip says.</param>
-    /// <param name="options">How many may be.</param>
-    /// <param name="before">Those are meant that went down before.</param>
+    /// <param name="options">They limit the share of members that may be removed.</param>
+    /// <param name="before">Only members that went down before this time are candidates.</param>
     public static string? Choose(RingState state, MemberSnapshot members, HandoffOptions options, DateTimeOffset before)
     {
         if (state.IsChanging()) return null;
@@ -252,14 +270,14 @@ internal static class AutomaticRemoval
 /// <summary>Whether a node fits into the cluster. Pure.</summary>
 internal static class NodeAdmission
 {
-    /// <summary>Why a node that says so of itself cannot be taken in; null when it can.</summary>
+    /// <summary>Why a node with this introduction cannot join; null if it can.</summary>
     /// <param name="name">The node.</param>
     /// <param name="introduction">What it says.</param>
     /// <param name="cluster">The cluster's name.</param>
     /// <param name="parameters">The ring's parameters.</param>
-    /// <param name="asked">Between which times it said so.</param>
+    /// <param name="asked">When the question was sent, and when the answer arrived.</param>
     /// <param name="maxClockDrift">By how much its clock may be off.</param>
-    /// <param name="formerIdentity">What told the data directory from others that a member of that name had; null for none.</param>
+    /// <param name="formerIdentity">The identity of the data directory of a former member with that name; null for none.</param>
     public static string? Refusal(
         string name, NodeIntroduction introduction, string cluster, RingParameters parameters, (DateTimeOffset From, DateTimeOffset To) asked, TimeSpan maxClockDrift, string? formerIdentity)
     {
@@ -281,8 +299,8 @@ internal static class NodeAdmission
 internal static class NodeFormat
 {
     /// <summary>
-    /// The version of what nodes store and send. It changes when nodes of an earlier release could not read it. What a node says of itself,
-    /// <see cref="NodeIntroduction"/>, stays as it is then too: that is how two nodes find out.
+    /// The version of what nodes store and send. It rises only with a change that nodes of the previous format could not read. <see
+    /// cref="NodeIntroduction"/> never changes that way, so that two nodes can always compare their formats.
     /// </summary>
     public const int Version = 1;
 }

@@ -33,7 +33,7 @@ internal sealed class LinkedBuckets(
     public LinkBatch BatchOf(BatchKind kind, ClusterLink link, string bucket, BucketProperties? properties) =>
         LinkBatch.Of(kind, link, properties) with
         {
-            // Earlier releases lowered the default to the size of a small cluster.
+            // Releases before 0.3.0 lowered the default to the size of a small cluster.
             HasDefaultN = properties?.N == lookup.Defaults.N || properties?.N == lookup.ReplicasOf(lookup.Defaults),
             History = History is { } history ? history + peers.Replication.CopyOf(bucket)?.Branch : null,
         };

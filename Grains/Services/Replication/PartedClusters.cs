@@ -15,7 +15,7 @@ internal sealed class PartedClusters(
     /// <summary>Stores how far a link has come with the buckets that it is about to lose. Linearizable ones are compared instead.</summary>
     public async Task<RequestError?> NoteAsync(IEnumerable<Checkpoint> ending)
     {
-        // An earlier release would drop the new members from its catalog.
+        // Release 0.3.0 would drop the field Parted from its catalog.
         if (peers.Catalog.State.Level < FeatureLevel.PeerProof) return null;
         var copies = ending.Where(at => at.TargetHistory is not null && buckets.FindOwn(at.Bucket)?.Consistency != Consistency.Linearizable)
             .Select(at => (table.CopyOf(at.Bucket) ?? new(at.Bucket, 0, sync.NewId())) with

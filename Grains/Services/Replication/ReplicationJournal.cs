@@ -43,7 +43,7 @@ internal sealed class ReplicationJournal(
     public async Task LoadAsync()
     {
         var kept = await _keeper.ReadAsync();
-        // A store from an earlier release has kept no origin, so it may be a copy.
+        // A store from a release before 0.3.0 has kept no origin, so it may be a copy.
         var isCopy = (kept.Origin != Origin || (newIdentity ?? kept.NewIdentity) != kept.NewIdentity)
             && (await store.ListRangesAsync()).Count > 0;
         if (isCopy) await RenewEpochAsync();

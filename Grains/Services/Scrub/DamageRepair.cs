@@ -101,7 +101,7 @@ internal sealed class DamageRepair(
         }
     }
 
-    /// <summary>A damaged record is given up only where that cannot make a lost key pass for a missing one.</summary>
+    /// <summary>Discards a damaged record, or counts it as waiting or lost. A lost key must never pass for a missing one.</summary>
     private async Task SettleAsync(RangeKeys keys, ObjectKey key, HashSet<string> failed, UnrepairedKeys left)
     {
         var (ring, n) = (peers.Ring.Snapshot, (await PropertiesOfAsync(key.Bucket))?.N ?? 0);

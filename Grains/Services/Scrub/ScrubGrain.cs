@@ -1,3 +1,14 @@
+// A scrub finds latent damage by reading a node's whole log and verifying its checksums. DamageRepair then repairs the damaged keys from
+// the other replicas. These invariants hold:
+//
+// 1. A pass reads the log up to the segment that was newest when it began. Its position is saved, so a restart continues the pass.
+// 2. A node runs one pass at a time. A request during a pass queues another, so the caller gets one that began after its request.
+// 3. A lost key never passes for a missing one. A damaged record is discarded only if the range does not move, and every other home replica
+//    has answered. One that may have forgotten the key does not count as an answer.
+// 4. Even then, a client's record is discarded only if it is a foreign copy of a key that a home replica has, or if there are other home
+//    replicas and all lack the key. Otherwise it stays damaged, and is reported as waiting or lost.
+// 5. The end of a pass is saved before it is reported, unless the store takes no writes.
+
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
@@ -67,7 +78,7 @@ internal sealed class ScrubGrain(
         if (progress.Log is not { } log) return progress.Status;
         if (State.Running is null) Begin(log);
         else State = State with { IsQueued = true };
-        // Before the pass goes on: the caller tells from it which pass to wait for.
+        // Taken before the pass continues, because the caller learns from this status which pass to wait for.
         var status = progress.Status;
         if (!_isWorking) _timer!.Change(TimeSpan.Zero, Look);
         await SaveAsync();
@@ -122,7 +133,7 @@ internal sealed class ScrubGrain(
         logger.ScrubEnded(peers.Node, result.Bytes, result.Damaged, result.Repaired);
         if (result.Lost > 0) logger.KeysLost(peers.Node, result.Lost);
         if (result.Waiting > 0) logger.RepairsWait(peers.Node, result.Waiting);
-        // Nobody is told of an end that a crash could take back.
+        // Saved before it is reported, so that a crash cannot undo a reported result.
         await _keeper.SaveAsync(_ => State.After(result, Now));
         State = State.After(result, Now);
         if (State.IsQueued) Begin(log);

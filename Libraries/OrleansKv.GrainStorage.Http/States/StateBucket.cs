@@ -54,7 +54,7 @@ internal sealed partial class StateBucket(IKvClient client, string name, ILogger
     {
         var found = BucketKinds.RequireKept(await client.GetBucketAsync(name), name, "grain state");
         if (found.Consistency == Consistency.Linearizable) return true;
-        // A strong bucket stays strong even if it is empty: silos of an earlier release may use it.
+        // A strong bucket stays strong even if it is empty: silos of a release before 0.3.0 may use it.
         if (found is { Consistency: Consistency.Eventual, Type: null } && await CreateAsync()) return true;
         // Another silo may have made it linearizable meanwhile. A bucket with a type is refused below, with that reason.
         if (!allowsStrong && await client.GetBucketAsync(name) is { Consistency: not Consistency.Linearizable, Type: null })

@@ -1,3 +1,15 @@
+// The commands of a pipeline run at the proposers of their keys, so the listener must keep their order. KeyQueues does that for each key,
+// PipelineOrder across keys, and WriteBarrier after a failure. These invariants hold:
+//
+// 1. Work starts only when it is first in the queue of each of its keys, or together with the work before it. So a connection's commands on
+//    one key take effect in the order in which they were sent.
+// 2. In strict order, the default, no work overtakes earlier work. Only the parts of one WATCH overlap, and consecutive commands may run as
+//    one transaction, which keeps their order.
+// 3. In free order, no write overtakes a write on several keys. Such a write, a delete and a script that may write wait for all earlier
+//    work, because they may release a lock. Only repeats of one command on single keys overlap among those.
+// 4. Work waits only for earlier work of its connection, so the queues cannot deadlock.
+// 5. In strict order, once a write has failed for a fault or a limit of the store, no later write of that pipeline runs.
+
 namespace OrleansKv.Redis;
 
 /// <summary>
@@ -15,7 +27,7 @@ internal sealed class PipelineOrder(bool isStrict)
 
     private readonly LinkedList<QueuedWork> _unfinished = [];
 
-    /// <summary>The work whose run the next one may continue.</summary>
+    /// <summary>The latest work that the next one may overlap with. Work that may overlap shares a run number.</summary>
     private QueuedWork? _latest;
     private long _runs;
     private int _held, _leaders;
@@ -39,7 +51,7 @@ internal sealed class PipelineOrder(bool isStrict)
         if (_unfinished.Count == 0) _latest = null;
     }
 
-    /// <summary>Ends the holds that are no longer needed, and adds the work that has its keys too.</summary>
+    /// <summary>Releases the work that no longer waits for other keys, and marks it ready if it is first in its own keys' queues.</summary>
     public void Release(Queue<QueuedWork> ready)
     {
         var (isBehindRun, isBehindLeader) = (false, isStrict);

@@ -31,7 +31,7 @@ internal sealed record JournalHead(
     /// <summary>Stands for the bucket in the journal that backups read: the node's history.</summary>
     public const string History = "$backup";
 
-    /// <summary>An earlier release adds nothing to the history. It stores the head without this, and so the gap shows.</summary>
+    /// <summary>A release before 0.3.0 kept no history, and stored the head without this flag. So its absence shows a gap.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsHistory { get; init; }
 
