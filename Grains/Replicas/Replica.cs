@@ -13,7 +13,8 @@
 // 5. Nothing is minted after the command's deadline, because the coordinator may have turned to another minter. Nothing is minted beside a
 //    corrupt sibling either.
 // 6. A mint or merge is refused if it carries an older version of the range, or of the bucket's kind, than this node knows. That fences
-//    coordinators that would count a quorum among the wrong replicas.
+//    coordinators that would count a quorum among the wrong replicas. The range's version is checked again after the key is read, or
+//    the write could land after a new replica has copied the range.
 // 7. Plain versions and linearizable records never overwrite each other. An accept never lowers the ballot of a readable record.
 
 using System.Runtime.InteropServices;
@@ -83,6 +84,7 @@ internal sealed partial class Replica(
             if (current.IsRegister()) return Refused(WriteStatus.NeedsConsensus);
             // Checked after the last wait: once the coordinator has given this replica up, it asks another to mint.
             if (command.Deadline <= node.Time.GetUtcNow()) return Refused(WriteStatus.DeadlinePassed);
+            if (Reads.IsStale(command.RingVersion)) return Refused(WriteStatus.StaleRing);
             if (command.KnownDigest is { } digest && RecordCodec.DigestOf(id.Range, command.Key, current) != digest)
                 return Refused(WriteStatus.HoldsOther);
             if (command.Known is { } known) current = VersionSets.Sync(current, known);
@@ -157,6 +159,7 @@ internal sealed partial class Replica(
             Reads.ThrowIfWithheld();
             var current = flight.Newest ?? await LoadAsync(command.Key, flight, command.Set);
             if (current.IsRegister()) return WriteStatus.NeedsConsensus;
+            if (Reads.IsStale(command.RingVersion)) return WriteStatus.StaleRing;
             current = node.Deletions.Apply(command.Key, current);
             if (node.Deletions.Apply(command.Key, command.Set) is var left && !ReferenceEquals(left, command.Set))
                 command = command with { Set = left };
@@ -168,6 +171,8 @@ internal sealed partial class Replica(
             if (CarriesDamage(next, command.Set))
             {
                 node.Completeness.Doubt(id.Range);
+                // A new dot covers all earlier ones of its actor, so that actor must not mint again once one is forgotten.
+                if (current.Context.HighestCounter(Counter.Actor) > 0) Counter.Renew(Counter.Actor);
                 next = command.Set;
             }
 

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Hosting;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
 using OrleansKv.Versioning;
@@ -168,6 +169,33 @@ public sealed class KeyRangeGrainTests : IAsyncLifetime
         _store.OnRead = (_, set) => set! with { Siblings = [set.Siblings[0] with { Content = set.Siblings[0].Content with { Checksum = 1 } }] };
         Assert.Equal(WriteStatus.StoredContentDamaged, (await WriteAsync("w")).Status);
         Assert.Equal(ReadStatus.Corrupt, (await Replica.ReadAsync(Key, 1)).Status);
+    }
+
+    [Fact]
+    public async Task No_later_dot_covers_what_a_merge_over_a_damaged_copy_has_dropped()
+    {
+        var dropped = (await WriteAsync("v")).Dot;
+        _store.OnRead = static (key, set) =>
+            key == Key ? set! with { Siblings = [set.Siblings[0] with { Content = set.Siblings[0].Content with { Checksum = 1 } }] } : set;
+        var elsewhere = FakeReplicas.Minted("elsewhere", 1, "merged");
+        Assert.Equal(WriteStatus.Stored, await Replica.MergeAsync(new MergeCommand(Key, elsewhere, ConflictPolicy.Siblings, 1)));
+        _store.OnRead = null;
+        Assert.False((await WriteAsync("w")).Set!.Context.Contains(dropped));
+    }
+
+    [Fact]
+    public async Task A_write_or_merge_is_refused_if_its_range_gets_a_new_version_while_the_key_is_read()
+    {
+        var ring = _kv.Service<CurrentRing>();
+        _store.BeforeRead = key =>
+        {
+            var (state, next) = (ring.Snapshot.State, ring.Snapshot.Version + 1);
+            if (key == Key) ring.Become(state with { Version = next, Ranges = [state.Ranges.Single() with { Version = next }] });
+            return Task.CompletedTask;
+        };
+        Assert.Equal(WriteStatus.StaleRing, (await WriteAsync("v")).Status);
+        var merge = new MergeCommand(Key, FakeReplicas.Minted("elsewhere", 1, "v"), ConflictPolicy.Siblings, ring.Snapshot.Version);
+        Assert.Equal(WriteStatus.StaleRing, await Replica.MergeAsync(merge));
     }
 
     [Fact]
