@@ -27,16 +27,14 @@ internal enum RecordOrigin
 /// <remarks><paramref name="timeout"/>: for each call to a replica or a proposer.</remarks>
 internal sealed class RecordWriter(Peers peers, Registers registers, RecordOrigin origin, TimeSpan timeout)
 {
-    private const int RegistersAtOnce = 256;
-
-    /// <summary>A replica merges them in one turn, which its clients wait for.</summary>
-    private const int KeysPerCall = 512;
-
     /// <summary>The pauses that replicas ask for must not make the request time out.</summary>
     private static readonly TimeSpan LongestRest = TimeSpan.FromSeconds(3), RestsFor = TimeSpan.FromSeconds(20);
 
     private readonly long _began = peers.Time.GetTimestamp();
     private readonly RingSnapshot _ring = peers.Replicas.Ring;
+
+    /// <summary>A restore takes smaller steps, because clients wait for each. A link must not lag, and its batches are small.</summary>
+    private readonly (int Keys, int Registers) _atOnce = origin == RecordOrigin.Backup ? (512, 128) : (int.MaxValue, 256);
 
     public RequestError? Error { get; private set; }
 
@@ -54,13 +52,13 @@ internal sealed class RecordWriter(Peers peers, Registers registers, RecordOrigi
             {
                 RepairTicket = origin == RecordOrigin.Backup ? RecordChannel.RestoreTicket : 0,
             });
-            foreach (var some in merges.Chunk(KeysPerCall).TakeWhile(_ => Error is null)) await SpreadAsync(place, [.. some]);
+            foreach (var some in merges.Chunk(_atOnce.Keys).TakeWhile(_ => Error is null)) await SpreadAsync(place, [.. some]);
         }));
 
     /// <summary>Runs operations that have a <see cref="RegisterOperation.Restored"/> state.</summary>
     public async Task ProposeAsync(IEnumerable<(ObjectKey Key, int N, RegisterOperation Operation)> proposals)
     {
-        foreach (var some in proposals.Chunk(RegistersAtOnce).TakeWhile(_ => Error is null))
+        foreach (var some in proposals.Chunk(_atOnce.Registers).TakeWhile(_ => Error is null))
         {
             var deadline = peers.Time.GetUtcNow() + timeout;
             var results = await Task.WhenAll(some.Select(each => registers.RunAsync(each.Key, each.N, each.Operation, deadline)));
@@ -97,8 +95,9 @@ internal sealed class RecordWriter(Peers peers, Registers registers, RecordOrigi
         var layout = _ring.LayoutOf(place.Range);
         var homes = layout.WriteHomes(place.Widest.N).ToList();
         var up = homes.FindAll(peers.IsReachable);
-        // A sick replica would slow the batch down, so it gets hints if the others are enough.
-        var asked = up.FindAll(IsHealthy) is var healthy && AreEnough(healthy) ? healthy : up;
+        // A sick replica would slow the batch down, so it gets hints if the others are enough. A link prefers it to a fallback.
+        var healthy = up.FindAll(IsHealthy);
+        var asked = (origin == RecordOrigin.Link ? HasQuorum(healthy) : AreEnough(healthy)) ? healthy : up;
         var (stored, failure, superseded) = (new List<string>(), (RequestError?)null, 0);
         if (AreEnough(asked))
         {
