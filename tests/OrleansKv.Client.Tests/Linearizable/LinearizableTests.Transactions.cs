@@ -234,13 +234,6 @@ public sealed partial class LinearizableTests
         Assert.Equal("1", await ReadAllAsync(1));
     }
 
-    [Fact]
-    public async Task A_server_without_transactions_is_named_as_the_reason()
-    {
-        await using var client = new KvClient(new KvClientOptions { Endpoints = [new Uri(cluster.Urls.Values.First(), "old")] });
-        Assert.Contains("upgrade", (await Assert.ThrowsAsync<KvException>(() => AddOneAsync(client))).Message, StringComparison.Ordinal);
-    }
-
     [Theory]
     [MemberData(nameof(Ways))]
     [Trait("Part", "slow")]

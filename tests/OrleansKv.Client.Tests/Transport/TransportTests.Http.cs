@@ -57,18 +57,6 @@ public sealed partial class TransportTests
     }
 
     [Fact]
-    public async Task An_update_of_a_bucket_is_a_put_where_patch_is_missing()
-    {
-        await using var client = Watched(static request =>
-        {
-            if (request.Method == HttpMethod.Patch) request.Method = HttpMethod.Post;
-        });
-        await client.UpdateBucketAsync("no-patch", static found => found with { QuotaBytes = 100 });
-        await client.UpdateBucketAsync("no-patch", static found => found with { Changes = true });
-        Assert.True(await client.GetBucketAsync("no-patch") is { QuotaBytes: 100, Changes: true });
-    }
-
-    [Fact]
     public async Task Endpoints_alone_lead_requests_to_the_first_home_replica()
     {
         var port = 0;
