@@ -25,6 +25,9 @@ internal sealed class OldStoreSweep(
     /// <summary>Why ranges are withheld; null if none is.</summary>
     public string? WaitsFor { get; private set; }
 
+    /// <summary>A node that has left gets no records, so it waits for nobody. The horizon advances without it, and could outrun it.</summary>
+    private bool IsMember => peers.Ring.Snapshot.Contains(peers.Node);
+
     public async Task RunAsync(CancellationToken stopping)
     {
         using var wakes = stopping.Register(horizon.Wake);
@@ -46,7 +49,7 @@ internal sealed class OldStoreSweep(
             var obstacle = FindObstacle(state.Reached);
             quietSince = obstacle is null ? quietSince ?? peers.Time.GetTimestamp() : null;
             // Until then, a request may carry what it had read from an old store, and bring it back.
-            if (quietSince is { } since && peers.Time.GetElapsedTime(since) >= peers.Options.RequestTimeout)
+            if (quietSince is { } since && (!IsMember || peers.Time.GetElapsedTime(since) >= peers.Options.RequestTimeout))
             {
                 obstacle = await Fallible.FailureOfAsync(() => SweepRangesAsync(state, stopping), "a node did not answer in time");
                 if (obstacle is null) break;
@@ -68,7 +71,7 @@ internal sealed class OldStoreSweep(
         if (ReapHorizon.StartOf(ring.Version + 1) <= reached.Number || !peers.Catalog.Known.IsCompleted
             || peers.Catalog.State.Version < ring.State.CatalogVersion)
             return "it has not got the present ring and catalog yet";
-        return horizon.UnawarePeer is { } peer ? $"node {peer} may be old too, and has not heard so" : null;
+        return IsMember && horizon.UnawarePeer is { } peer ? $"node {peer} may be old too, and has not heard so" : null;
     }
 
     private async Task SweepRangesAsync(KeptHorizon state, CancellationToken stopping)

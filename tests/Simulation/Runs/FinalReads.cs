@@ -3,6 +3,7 @@ using OrleansKv.Ring;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
+using OrleansKv.Storage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Runs;
@@ -137,8 +138,22 @@ internal sealed class FinalReads(SimulatedWorld world, ImmutableArray<SimulatedC
     private async Task<ImmutableArray<string>> StraysAsync(ObjectKey key)
     {
         var homes = world.HomesOf(key, world.Plan.Buckets[key.Bucket].N).ToHashSet();
-        var answers = await Task.WhenAll(world.Nodes.Where(node => node.IsUp && !homes.Contains(node)).Select(node => AskAsync(node, key)));
-        return [.. answers.Where(static answer => answer.Set is { IsNothing: false }).Select(static answer => answer.Node)];
+        var others = world.Nodes.Where(node => node.IsUp && !homes.Contains(node)).ToList();
+        var holds = await Task.WhenAll(others.Select(node => MayHoldAsync(node, key)));
+        return [.. others.Where((_, i) => holds[i]).Select(static node => node.Name)];
+    }
+
+    /// <summary>A node that has left is behind the next horizon, and withholds its ranges for a while. That counts as a copy.</summary>
+    private async Task<bool> MayHoldAsync(SimulatedNode node, ObjectKey key)
+    {
+        try
+        {
+            return (await AskAsync(node, key)).Set is { IsNothing: false };
+        }
+        catch (RangeWithheldException)
+        {
+            return true;
+        }
     }
 
     private async Task<ImmutableArray<(string Node, VersionSet? Set)>> AskReplicasAsync(ObjectKey key) =>
