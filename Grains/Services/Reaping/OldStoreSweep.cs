@@ -25,7 +25,7 @@ internal sealed class OldStoreSweep(
     /// <summary>Why ranges are withheld; null if none is.</summary>
     public string? WaitsFor { get; private set; }
 
-    /// <summary>A node that has left gets no records, so it waits for nobody. The horizon advances without it, and could outrun it.</summary>
+    /// <summary>A node that has left gets no records, so it waits for nobody. Otherwise the horizon could outrun it.</summary>
     private bool IsMember => peers.Ring.Snapshot.Contains(peers.Node);
 
     public async Task RunAsync(CancellationToken stopping)
