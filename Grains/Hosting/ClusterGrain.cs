@@ -82,7 +82,10 @@ internal sealed class ClusterGrain(
         var view = await GetClusterAsync();
         var names = view.Nodes.Select(static node => node.Node);
         var fewer = fewerCopies.FindAsync();
+        // Requests wait for the catalog of a node that has just started, so the level by which they are served must wait for it too.
+        var known = Waits.EndsWithinAsync(peers.Catalog.Known, peers.Options.ReplicaTimeout, peers.Time);
         var reports = await peers.AskAllAsync(names, static (IRingGrain node) => node.GetReportAsync(), peers.Options.ReplicaTimeout);
+        await known;
         var catalog = peers.Catalog.State;
         return view with
         {

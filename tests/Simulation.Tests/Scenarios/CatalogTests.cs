@@ -3,6 +3,7 @@ using OrleansKv.Access;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Deletions;
+using OrleansKv.Membership;
 using OrleansKv.Redis;
 using OrleansKv.Replication;
 using OrleansKv.Simulation.Deletions;
@@ -92,6 +93,20 @@ public sealed class CatalogTests
 
         int Count(string bucket, string key) => cluster.At(4, node => node.Coordinator.GetAsync(new((bucket, key), null, null), default))
             .Siblings.DistinctBy(static each => each.Content.Checksum).Count();
+    });
+
+    [Fact]
+    public Task A_node_that_is_about_to_get_its_catalog_shows_the_level_of_its_cluster() => Scenario.RunAsync(3, static cluster =>
+    {
+        var (empty, split) = (cluster.Nodes[0], cluster.LinksAround(static node => node == 0));
+        empty.Kill();
+        empty.Wipe();
+        split.ForEach(static link => link.Cut());
+        cluster.Run(empty.EnsureRunningAsync);
+        split.ForEach(static link => link.Mend());
+        Assert.False(empty.Service<NodeCatalog>().Known.IsCompleted);
+
+        Assert.Equal(FeatureLevel.Latest, cluster.At(0, static node => Grain<IClusterGrain>(node).GetNodesAsync()).ClusterLevel);
     });
 
     [Fact]
