@@ -74,8 +74,7 @@ public static class StoreSiloBuilderExtensions
     public static ISiloBuilder AddNodeGrainStorage(this ISiloBuilder silo, string name)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
-        silo.Services.AddSingleton(static provider => new NodeGrainStorage(provider.GetRequiredService<NodeStates>()));
-        silo.Services.AddGrainStorage(name, static (provider, _) => provider.GetRequiredService<NodeGrainStorage>());
+        silo.Services.AddGrainStorage(name, static (provider, _) => new NodeGrainStorage(provider.GetRequiredService<NodeStates>()));
         return silo;
     }
 

@@ -93,24 +93,6 @@ internal sealed record LogStoreReport(
 {
     /// <summary>True when anything is damaged, known or not. What a crash left of unfinished records is no damage.</summary>
     public bool IsDamaged => Damage.Length > 0 || Recovery.DamagedHeaders > 0 || Recovery.IsCutShort;
-
-    /// <inheritdoc cref="LogStoreRecovery.Segments"/>
-    public int Segments => Recovery.Segments;
-
-    /// <inheritdoc cref="LogStoreRecovery.DamagedHeaders"/>
-    public int DamagedHeaders => Recovery.DamagedHeaders;
-
-    /// <inheritdoc cref="LogStoreRecovery.DamagedKeys"/>
-    public long DamagedKeys => Recovery.DamagedKeys;
-
-    /// <inheritdoc cref="LogStoreRecovery.TornBytes"/>
-    public long TornBytes => Recovery.TornBytes;
-
-    /// <inheritdoc cref="LogStoreRecovery.IsCutShort"/>
-    public bool IsCutShort => Recovery.IsCutShort;
-
-    /// <inheritdoc cref="LogStoreRecovery.WasClosed"/>
-    public bool WasClosed => Recovery.WasClosed;
 }
 
 /// <summary>A damaged stretch of a log store.</summary>

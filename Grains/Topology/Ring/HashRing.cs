@@ -115,9 +115,6 @@ internal sealed class HashRing
         return Enumerable.Range(0, KeyRanges).Count(range => HomeReplicas(range, n).Contains(name));
     }
 
-    /// <summary>The key range of a key.</summary>
-    public int RangeOf(ReadOnlySpan<char> bucket, ReadOnlySpan<char> key) => KeySpace.RangeOf(bucket, key, KeyRanges);
-
     /// <summary>The vnode tokens of a member.</summary>
     public ImmutableArray<VnodeToken> Tokens(string node) =>
         [.. Enumerable.Range(0, Member(node).Weight * Parameters.TokensPerWeight).Select(index => VnodeToken.Of(node, index))];

@@ -20,6 +20,8 @@ public sealed class HashRingTests
     {
         var ring = new HashRing([new("n1"), new("n2", 3)], Small with { TokensPerWeight = 16 });
         Assert.Equal([16, 48], RingViews.Of(new RingSnapshot(1, ring), 2).Members.Select(static member => member.Tokens));
+        Assert.Equal(new VnodeToken(KeySpace.TokenOf("n2", 1), "n2"), ring.Tokens("n2")[1]);
+        Assert.Equal(0.75 * ring.KeyRanges, ring.WeightShare("n2", 1));
     }
 
     [Fact]

@@ -1,4 +1,7 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Storage;
+using OrleansKv.Cluster;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.States;
@@ -7,8 +10,21 @@ namespace OrleansKv.Storage.States;
 public sealed class NodeGrainStorageTests
 {
     private static readonly GrainId Grain = GrainId.Create("cart", "1");
-    private readonly NodeGrainStorage _storage = new(
-        new MemoryNodeStore(new Actor("n1", 7)), new HybridLogicalClock(TimeProvider.System, TimeSpan.FromMinutes(1)));
+    private readonly NodeGrainStorage _storage = new(new NodeStates(
+        new MemoryNodeStore(new Actor("n1", 7)), new HybridLogicalClock(TimeProvider.System, TimeSpan.FromMinutes(1)),
+        TimeProvider.System, NullLogger<NodeStates>.Instance));
+
+    [Fact]
+    public async Task A_silo_offers_it_under_the_name_node()
+    {
+        await using var kv = await KvTestCluster.StartAsync(1);
+        var (storage, found) = (kv.Service<IServiceProvider>().GetRequiredKeyedService<IGrainStorage>("node"), new GrainState<int>());
+
+        await storage.WriteStateAsync("items", Grain, new GrainState<int>(3));
+        await kv.Service<NodeStates>().ReadStateAsync("items", Grain, found);
+
+        Assert.Equal(3, found.State);
+    }
 
     [Fact]
     public async Task A_state_is_read_as_it_was_written_until_it_is_cleared()
