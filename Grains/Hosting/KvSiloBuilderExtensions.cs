@@ -162,6 +162,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<AutomaticPlans>(
             provider, options.JoinDelay, provider.GetRequiredService<ILogger<RingGrain>>()));
         services.AddSingleton<PlanViews>().AddSingleton<BucketRaises>();
+        services.AddSingleton<RingFollower>().AddSingleton<PlanRequests>().AddSingleton<PlanFacts>().AddSingleton<NodeReports>();
         services.AddSingleton<ScrubProgress>().AddSingleton<DamageRepair>().LogSparingly<ScrubGrain>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<TransferPace>(
             provider, options.AntiEntropy.MaxBatchKeys, options.AntiEntropy.MaxSlowdown, options.AntiEntropy.CallTimeout));
@@ -233,7 +234,7 @@ public static class KvSiloBuilderExtensions
     {
         services.AddSingleton<NodeCatalog>().AddSingleton<CatalogJournal>().AddSingleton<CatalogSync>().AddSingleton<ClusterCatalog>();
         services.AddSingleton<BucketLookup>().AddSingleton<BucketChanges>().AddSingleton<StrayWrites>().LogSparingly<ClusterCatalog>();
-        services.AddSingleton<OldPeers>().AddSingleton<OldMetadata>().AddSingleton<CatalogImport>();
+        services.AddSingleton<OldPeers>().AddSingleton<OldMetadata>().AddSingleton<CatalogImport>().AddSingleton<CatalogJobs>();
     }
 
     private static void AddChanges(this IServiceCollection services, ChangesOptions options)
