@@ -78,7 +78,7 @@ internal sealed class KeyRangeGrain(
         _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, buckets, node.Deletions, logger);
         _backup = new ReplicaBackup(_replica, range, Indexes, completeness, Get<TransferPace>(), services.GetService<NodeHistory>());
         links.Add(id.Range, new RangeConsensus(acceptor, Indexes, Get<Peers>(), links, Get<AnswerPages>(), Get<ScriptThreads>()));
-        services.GetService<NodeScan>()?.Add(id.Range, new ReplicaScan(id.Range, _replica.Reads, Indexes, Get<Peers>()));
+        services.GetService<NodeScan>()?.Add(id.Range, new ReplicaScan(id.Range, _replica.Reads, Indexes, node.Deletions, time));
         replicas.Add(id.Range, _replica);
 
         T Get<T>() where T : notnull => services.GetRequiredService<T>();

@@ -1,9 +1,11 @@
 using OrleansKv.Catalog;
+using OrleansKv.Ring;
 
 namespace OrleansKv.Coordination;
 
 /// <summary>Runs clients' changes of bucket properties. Each is computed from the present properties, and set by compare-and-set.</summary>
-internal sealed class BucketRequests(Peers peers, ClusterCatalog catalog, BucketLookup lookup, BucketChanges changes)
+internal sealed class BucketRequests(
+    CurrentRing ring, TimeProvider time, ClusterCatalog catalog, BucketLookup lookup, BucketChanges changes)
 {
     private static readonly RequestError TagDiffers = new RequestError(
         KvErrorCode.PreconditionFailed, "The bucket's properties are not those of If-Match. Read them again.").NotDone();
@@ -18,12 +20,12 @@ internal sealed class BucketRequests(Peers peers, ClusterCatalog catalog, Bucket
         while (true)
         {
             // This call cannot leave n out, so the default n counts as left out.
-            var omitsN = wanted.N == lookup.Defaults.N && former.N == peers.Ring.Snapshot.MostMembers;
+            var omitsN = wanted.N == lookup.Defaults.N && former.N == ring.Snapshot.MostMembers;
             var result = await SetAsync(bucket, former, wanted, omitsN, expected: null, deadline);
             // Whether the request is a raise depends on the present properties.
             var mayBeRaise = result.Error == CatalogRules.Raced || result.Error?.Code == KvErrorCode.BucketInUse;
             var present = lookup.PropertiesOf(bucket);
-            if (!mayBeRaise || present == former || peers.Time.GetUtcNow() >= deadline) return result;
+            if (!mayBeRaise || present == former || time.GetUtcNow() >= deadline) return result;
             former = present;
         }
     }
@@ -46,7 +48,7 @@ internal sealed class BucketRequests(Peers peers, ClusterCatalog catalog, Bucket
                 ? (await lookup.ReadAsync(bucket, deadline)).Properties
                 : result.Properties;
             isInDoubt |= result.Error == ClusterCatalog.InDoubt;
-            if (present is null || present == former || peers.Time.GetUtcNow() >= deadline)
+            if (present is null || present == former || time.GetUtcNow() >= deadline)
                 return Failed(isInDoubt ? ClusterCatalog.InDoubt : result.Error);
             former = present;
         }
@@ -66,11 +68,11 @@ internal sealed class BucketRequests(Peers peers, ClusterCatalog catalog, Bucket
         if (wanted.Evicts && !former.Evicts && KeptBuckets.UseOf(bucket) is { } use)
             return new(RequestRules.Invalid($"The bucket '{bucket}' is for {use}, so it cannot evict."), null);
         var kept = wanted with { N = former.N };
-        var mayKeep = (former.N < wanted.N ? omitsN : former.N > wanted.N && wanted.N == peers.Ring.Snapshot.MostMembers)
+        var mayKeep = (former.N < wanted.N ? omitsN : former.N > wanted.N && wanted.N == ring.Snapshot.MostMembers)
             && Check(kept) is null;
         if (mayKeep && (former.Kind().IsLinearizable || Check(wanted) is not null)) return await WriteAsync(kept);
         // Strong quorums that intersect only among the present nodes ask for the lowered default.
-        var lowered = wanted with { N = Math.Min(wanted.N, peers.Ring.Snapshot.MostMembers) };
+        var lowered = wanted with { N = Math.Min(wanted.N, ring.Snapshot.MostMembers) };
         if (omitsN && wanted.Consistency == Consistency.Strong && Check(wanted) is not null && Check(lowered) is null) wanted = lowered;
         if (Check(wanted) is { } reason) return new(RequestRules.Invalid(reason), null);
         var result = await WriteAsync(wanted);
@@ -89,7 +91,7 @@ internal sealed class BucketRequests(Peers peers, ClusterCatalog catalog, Bucket
         Task<BucketResult> WriteAsync(BucketProperties properties) => changes.WriteAsync(bucket, properties, deadline, expected);
 
         string? Check(BucketProperties properties) => changes.Check(properties, former)
-            ?? (properties.DeadNodes?.Split(',').Except(peers.Ring.Snapshot.Nodes).FirstOrDefault() is { } unknown
+            ?? (properties.DeadNodes?.Split(',').Except(ring.Snapshot.Nodes).FirstOrDefault() is { } unknown
                 ? $"'{unknown}' is named as dead, but is not a node of the ring."
                 : null);
     }

@@ -5,7 +5,8 @@ using OrleansKv.Replicas;
 namespace OrleansKv.Coordination;
 
 /// <summary>Answers for this node's replicas. A coordinator that was away may not have heard yet that they may have forgotten.</summary>
-internal sealed class Witness(Peers peers, RangeCompleteness completeness, BucketLookup buckets) : IWitness
+internal sealed class Witness(
+    TimeProvider time, CoordinationOptions options, RangeCompleteness completeness, BucketLookup buckets) : IWitness
 {
     public bool MayLackCatalog => !completeness.IsWitness;
 
@@ -14,5 +15,5 @@ internal sealed class Witness(Peers peers, RangeCompleteness completeness, Bucke
             && upTo < buckets.PropertiesOf(bucket).N);
 
     public async Task<bool> KnowsKindAsync(string bucket) =>
-        (await buckets.FindTrustedAsync(CellNames.OwnerOf(bucket), peers.Time.GetUtcNow() + peers.Options.ReplicaTimeout)).Error is null;
+        (await buckets.FindTrustedAsync(CellNames.OwnerOf(bucket), time.GetUtcNow() + options.ReplicaTimeout)).Error is null;
 }

@@ -7,7 +7,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Consensus;
 
 /// <summary>The registers of <see cref="RegisterRecords.Scripts"/>. Safe on any thread.</summary>
-internal sealed class ScriptRecords(Peers peers, Registers registers) : IScriptRecords
+internal sealed class ScriptRecords(TimeProvider time, CoordinationOptions options, Registers registers) : IScriptRecords
 {
     public async Task<(RequestError? Error, byte[]? Value, long Revision)> ReadAsync(string key)
     {
@@ -29,5 +29,5 @@ internal sealed class ScriptRecords(Peers peers, Registers registers) : IScriptR
     }
 
     private Task<RegisterResult> RunAsync(string key, RegisterOperation operation) => registers.RunAsync(
-        (RegisterRecords.Scripts, key), RegisterRecords.InternalN, operation, peers.Time.GetUtcNow() + peers.Options.RequestTimeout);
+        (RegisterRecords.Scripts, key), RegisterRecords.InternalN, operation, time.GetUtcNow() + options.RequestTimeout);
 }

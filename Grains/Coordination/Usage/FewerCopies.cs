@@ -1,14 +1,15 @@
+using OrleansKv.Catalog;
 using OrleansKv.Usage;
 
 namespace OrleansKv.Coordination;
 
 /// <summary>Finds the buckets whose N is below the cluster's default. New nodes do not give them more copies.</summary>
-internal sealed class FewerCopies(Peers peers, BucketLookup lookup, BucketCounter counter)
+internal sealed class FewerCopies(NodeCatalog catalog, BucketLookup lookup, BucketCounter counter)
 {
     /// <summary>In the order of their names; null if there are none.</summary>
     public async Task<ImmutableArray<BucketCopies>?> FindAsync()
     {
-        var found = peers.Catalog.State.Buckets.Values.Where(each => each.Properties?.N < lookup.Defaults.N).ToList();
+        var found = catalog.State.Buckets.Values.Where(each => each.Properties?.N < lookup.Defaults.N).ToList();
         // A dropped linearizable bucket keeps its N. That matters only if it is written again.
         if (found.FindAll(static each => each.Properties!.IsDropped) is { Count: > 0 } dropped)
         {

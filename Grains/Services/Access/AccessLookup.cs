@@ -5,7 +5,8 @@ namespace OrleansKv.Access;
 
 /// <summary>Checks access keys against this node's copy of the catalog, and changes them.</summary>
 internal sealed class AccessLookup(
-    Peers peers, ClusterCatalog catalog, MemberReview review, NodeKeys own, AccessOptions options, ILogger<AccessLookup> logger)
+    NodeCatalog nodeCatalog, TimeProvider time, CoordinationOptions coordination, ClusterCatalog catalog, MemberReview review, NodeKeys own,
+    AccessOptions options, ILogger<AccessLookup> logger)
 {
     public const int MaxNameLength = 64;
 
@@ -23,18 +24,18 @@ internal sealed class AccessLookup(
 
     /// <summary>Whether keys are in force. A node that starts first asks what it has missed.</summary>
     public AccessState State =>
-        !peers.Catalog.Known.IsCompleted || peers.Catalog.AwaitsImport ? AccessState.Unknown : IsOn ? AccessState.On : AccessState.Off;
+        !nodeCatalog.Known.IsCompleted || nodeCatalog.AwaitsImport ? AccessState.Unknown : IsOn ? AccessState.On : AccessState.Off;
 
-    private ImmutableSortedDictionary<string, AccessKey> Keys => peers.Catalog.State.Keys;
+    private ImmutableSortedDictionary<string, AccessKey> Keys => nodeCatalog.State.Keys;
 
-    private DateTimeOffset Now => peers.Time.GetUtcNow();
+    private DateTimeOffset Now => time.GetUtcNow();
 
-    private DateTimeOffset Deadline => Now + peers.Options.RequestTimeout;
+    private DateTimeOffset Deadline => Now + coordination.RequestTimeout;
 
     /// <summary>What a caller may do with a text, or without one.</summary>
     public async ValueTask<AccessAnswer> CheckAsync(string? text)
     {
-        await Waits.EndsWithinAsync(peers.Catalog.Known, peers.Options.ReplicaTimeout, peers.Time);
+        await Waits.EndsWithinAsync(nodeCatalog.Known, coordination.ReplicaTimeout, time);
         if (State == AccessState.Unknown) return new AccessAnswer(AccessState.Unknown, null);
         // Requests that run in spite of a lasting doubt must not each wait for the absent nodes.
         if (!catalog.Doubt.IsLasting) await catalog.ConfirmAsync(Deadline);
@@ -96,7 +97,7 @@ internal sealed class AccessLookup(
         if (_hasWarned || _configured is not { } key || !Keys.TryGetValue(key.Id, out var known)) return;
         var other = Keys.Values.FirstOrDefault(each => each is { IsConfigured: true, WithdrawnAt: null } && each.Id != key.Id);
         if (known is { WithdrawnAt: not null, IsRetired: false }) logger.ConfiguredKeyWithdrawn(key.Id);
-        else if (other is not null && peers.Catalog.State.Level < FeatureLevel.PeerProof) logger.OtherConfiguredKey(key.Id, other.Id);
+        else if (other is not null && nodeCatalog.State.Level < FeatureLevel.PeerProof) logger.OtherConfiguredKey(key.Id, other.Id);
         else return;
         _hasWarned = true;
     }
@@ -125,8 +126,8 @@ internal sealed class AccessLookup(
     {
         lock (_lock)
         {
-            if (_sought is not var (at, _) || peers.Time.GetElapsedTime(at) > peers.Options.BucketRefreshInterval)
-                _sought = (peers.Time.GetTimestamp(), catalog.SyncAsync(Now + peers.Options.ReplicaTimeout));
+            if (_sought is not var (at, _) || time.GetElapsedTime(at) > coordination.BucketRefreshInterval)
+                _sought = (time.GetTimestamp(), catalog.SyncAsync(Now + coordination.ReplicaTimeout));
             return _sought.Value.Work;
         }
     }

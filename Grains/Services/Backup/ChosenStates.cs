@@ -10,7 +10,7 @@ namespace OrleansKv.Backup;
 internal sealed record PageRecord(KeyVersions Record, bool IsSure = true);
 
 /// <summary>Turns the registers that replicas hold into states that clients may see: chosen ones, with transactions decided.</summary>
-internal sealed class ChosenStates(Peers peers, BucketLookup buckets, Registers registers)
+internal sealed class ChosenStates(TimeProvider time, CoordinationOptions options, BucketLookup buckets, Registers registers)
 {
     private const int ReadsAtOnce = 32;
 
@@ -54,7 +54,7 @@ internal sealed class ChosenStates(Peers peers, BucketLookup buckets, Registers 
         // This asks as a retried write does: if the key's state descends from that ballot, the proposer repeats the given answer.
         // Otherwise it runs the read, which answers with content or with "missing".
         var doubt = new ConsensusReply(ConsensusStatus.Ok, change) { Answer = new(AnswerKind.Done) };
-        var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
+        var deadline = time.GetUtcNow() + options.RequestTimeout;
         var n = buckets.PropertiesOf(record.Key.Bucket).N;
         return await registers.RunAsync(record.Key, n, RegisterOperation.Read with { Doubts = [doubt] }, deadline)
             is { Error: null, Answer: { Kind: AnswerKind.Done, Content: null } };

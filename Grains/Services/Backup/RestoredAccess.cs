@@ -9,7 +9,7 @@ namespace OrleansKv.Backup;
 /// Adds a backup's access keys to the cluster's own. It takes one change of the catalog, because the first key locks out a caller that
 /// has none.
 /// </summary>
-internal sealed class RestoredAccess(Peers peers, ClusterCatalog catalog, AccessLookup access)
+internal sealed class RestoredAccess(TimeProvider time, NodeCatalog nodeCatalog, ClusterCatalog catalog, AccessLookup access)
 {
     private static readonly JsonSerializerOptions Json =
         new(JsonSerializerDefaults.Web) { RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true };
@@ -18,14 +18,14 @@ internal sealed class RestoredAccess(Peers peers, ClusterCatalog catalog, Access
     {
         if (Read(json) is not { } keys) return new() { Error = RequestRules.Invalid("The body is not a list of valid access keys.") };
         if ((await access.ListAsync()).Error is { } unread) return new() { Error = unread };
-        var (now, before) = (peers.Time.GetUtcNow(), peers.Catalog.State);
+        var (now, before) = (time.GetUtcNow(), nodeCatalog.State);
         if (await catalog.ChangeAsync(state => Add(state, keys, now), now + RestoreGrain.CallTimeout) is { } error)
             return new() { Error = error.Code == KvErrorCode.PreconditionFailed ? RequestRules.Invalid(error.Detail) : error };
 
         var (notes, count) = (new List<string>(), 0);
         foreach (var key in keys)
         {
-            if (!peers.Catalog.State.Keys.TryGetValue(key.Id, out var own))
+            if (!nodeCatalog.State.Keys.TryGetValue(key.Id, out var own))
             {
                 notes.Add($"The access key '{key.Name}' ({key.Id}) is left out: it came from the settings of the backup's nodes.");
                 continue;

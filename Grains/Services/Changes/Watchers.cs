@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using OrleansKv.Coordination;
+using OrleansKv.Ring;
 
 namespace OrleansKv.Changes;
 
@@ -7,7 +8,7 @@ namespace OrleansKv.Changes;
 /// Wakes the waiting readers of a node. One long poll for each bucket and peer serves them all, and a reader wakes only for its prefix.
 /// Used in the turns of the journal grain.
 /// </summary>
-internal sealed class Watchers(Peers peers, JournalCalls calls, NodeJournals journals)
+internal sealed class Watchers(TimeProvider time, CurrentRing currentRing, IGrainFactory grains, JournalCalls calls, NodeJournals journals)
 {
     private static readonly TimeSpan LongPoll = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Retry = TimeSpan.FromMilliseconds(250);
@@ -22,7 +23,7 @@ internal sealed class Watchers(Peers peers, JournalCalls calls, NodeJournals jou
     {
         var isNew = !_buckets.TryGetValue(bucket.Bucket, out var watched);
         watched ??= _buckets[bucket.Bucket] = new Watched();
-        (watched.Bucket, watched.UsedAt) = (bucket, peers.Time.GetTimestamp());
+        (watched.Bucket, watched.UsedAt) = (bucket, time.GetTimestamp());
         if (!watched.ByLength.TryGetValue(prefix.Length, out var prefixes)) watched.ByLength[prefix.Length] = prefixes = [];
         if (!prefixes.TryGetValue(prefix, out var watcher)) prefixes[prefix] = watcher = new Watcher(watched, prefix);
         watcher.Users++;
@@ -34,15 +35,15 @@ internal sealed class Watchers(Peers peers, JournalCalls calls, NodeJournals jou
     {
         // The polls outlive the request that began them, and are no part of its trace.
         Activity.Current = null;
-        var (polls, ring) = (new Dictionary<string, Task>(), peers.Ring.Snapshot);
-        while (!journals.Stopping.IsCompleted && (watched.ByLength.Count > 0 || peers.Time.GetElapsedTime(watched.UsedAt) < LongPoll))
+        var (polls, ring) = (new Dictionary<string, Task>(), currentRing.Snapshot);
+        while (!journals.Stopping.IsCompleted && (watched.ByLength.Count > 0 || time.GetElapsedTime(watched.UsedAt) < LongPoll))
         {
             // A node that has left must be read to its end while it still runs.
-            if (ring != peers.Ring.Snapshot && !ring.Nodes.SequenceEqual(peers.Ring.Snapshot.Nodes)) watched.WakeAll();
-            ring = peers.Ring.Snapshot;
+            if (ring != currentRing.Snapshot && !ring.Nodes.SequenceEqual(currentRing.Snapshot.Nodes)) watched.WakeAll();
+            ring = currentRing.Snapshot;
             foreach (var node in ring.Nodes.Where(node => polls.GetValueOrDefault(node)?.IsCompleted != false))
                 polls[node] = PollAsync(watched, node);
-            await Task.Delay(Retry, peers.Time);
+            await Task.Delay(Retry, time);
         }
         _buckets.Remove(watched.Bucket.Bucket);
         watched.IsOver = true;
@@ -50,18 +51,18 @@ internal sealed class Watchers(Peers peers, JournalCalls calls, NodeJournals jou
 
     private async Task PollAsync(Watched watched, string node)
     {
-        for (var idle = 0; !watched.IsOver && calls.IsUp(node) && peers.Ring.Snapshot.Contains(node);)
+        for (var idle = 0; !watched.IsOver && calls.IsUp(node) && currentRing.Snapshot.Contains(node);)
         {
             JournalPosition? after = watched.Positions.TryGetValue(node, out var known) ? known : null;
             var request = new JournalRequest(watched.Bucket, after, "", int.MaxValue, LongPoll);
-            var reply = await calls.TryAsync(node, () => peers.Grains.GetGrain<IJournalGrain>(node).ReadAsync(request), LongPoll);
+            var reply = await calls.TryAsync(node, () => grains.GetGrain<IJournalGrain>(node).ReadAsync(request), LongPoll);
             if (reply?.Status == JournalStatus.Off) watched.WakeAll();
             if (reply?.Entries is not { } packed) break;
             var entries = JournalEntry.Unpack(packed.Value.AsSpan(), reply.From.Number);
             if (reply.From != after || reply.Status == JournalStatus.Gap) watched.WakeAll();
             idle = entries.Count == 0 || watched.Wake(entries) ? 0 : Math.Min(idle + 1, MaxPauseMilliseconds);
             watched.Positions = watched.Positions.SetItem(node, reply.From with { Number = reply.UpTo });
-            if (reply.IsEnd) await Task.Delay(TimeSpan.FromMilliseconds(Math.Max(0, idle - 1)), peers.Time);
+            if (reply.IsEnd) await Task.Delay(TimeSpan.FromMilliseconds(Math.Max(0, idle - 1)), time);
         }
 
         // The readers find out whether this node is cut off.

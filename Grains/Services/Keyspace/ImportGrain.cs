@@ -11,7 +11,8 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Redis;
 
 /// <summary>Stores imported Redis keys. Each is one write, with its value and its expiry.</summary>
-internal sealed class ImportGrain(IServiceProvider services, Peers peers, RequestRunner runner, Registers registers)
+internal sealed class ImportGrain(
+    IServiceProvider services, CoordinationOptions options, TimeProvider time, RequestRunner runner, Registers registers)
     : WorkerGrain, IImportGrain, IOpenToClients
 {
     private const int KeysAtOnce = 64;
@@ -21,11 +22,11 @@ internal sealed class ImportGrain(IServiceProvider services, Peers peers, Reques
     private IKeyspaceGrain Keyspace => GrainFactory.GetGrain<IKeyspaceGrain>(0);
 
     public ValueTask<ImportLimits> DescribeAsync() => new(
-        new ImportLimits(_names.BucketPrefix, _names.Count, peers.Options.MaxValueBytes, peers.Time.GetUtcNow().ToUnixTimeMilliseconds()));
+        new ImportLimits(_names.BucketPrefix, _names.Count, options.MaxValueBytes, time.GetUtcNow().ToUnixTimeMilliseconds()));
 
     public ValueTask<ImportResult> StoreAsync(string bucket, ImportBatch batch) => runner.MeasureAsync(
         KvOperation.PutMany, this, (bucket, batch),
-        Math.Min(batch.Keys.Sum(static key => (long)key.Value.Length), peers.Options.MaxRequestBytesInFlight),
+        Math.Min(batch.Keys.Sum(static key => (long)key.Value.Length), options.MaxRequestBytesInFlight),
         static (self, request) => self.RunAsync(request.bucket, request.batch), static (_, error) => Refused(error),
         static result => result.Error, CancellationToken.None);
 
@@ -45,11 +46,11 @@ internal sealed class ImportGrain(IServiceProvider services, Peers peers, Reques
         using var room = target.Room;
 
         // A key that began later could run into the deadline.
-        var lastStart = target.Deadline - ((target.Deadline - peers.Time.GetUtcNow()) / 2);
+        var lastStart = target.Deadline - ((target.Deadline - time.GetUtcNow()) / 2);
         var (statuses, next, failure) = (new ImportStatus[batch.Keys.Length], 0, default(RequestError));
         await Task.WhenAll(Enumerable.Range(0, KeysAtOnce).Select(async _ =>
         {
-            while (next++ is var i && i < statuses.Length && (i == 0 || peers.Time.GetUtcNow() <= lastStart))
+            while (next++ is var i && i < statuses.Length && (i == 0 || time.GetUtcNow() <= lastStart))
             {
                 var key = batch.Keys[i];
                 var (status, error) = await StoreKeyAsync(target with { Key = new ObjectKey(bucket, key.Key) }, key, batch.IfAbsent);
@@ -67,7 +68,7 @@ internal sealed class ImportGrain(IServiceProvider services, Peers peers, Reques
         foreach (var key in batch.Keys)
         {
             var put = new PutRequest(new ObjectKey(bucket, key.Key), key.Value, null, null, null, null, null);
-            if ((RequestRules.Check(put.Key) ?? RequestRules.CheckContent(put, peers.Options)) is { } invalid) return invalid;
+            if ((RequestRules.Check(put.Key) ?? RequestRules.CheckContent(put, options)) is { } invalid) return invalid;
             if (key.ExpiresAt <= 0) return RequestRules.Invalid("An expiry must be a positive number of Unix milliseconds.");
             if (key.ContentType is not null && CollectionFormat.TypeOf(key.ContentType) == KeyType.String)
                 return RequestRules.Invalid("A media type must be that of a Redis collection.");

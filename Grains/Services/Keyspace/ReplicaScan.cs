@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.Deletions;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
@@ -10,7 +11,7 @@ namespace OrleansKv.Redis;
 /// A replica's side of scans. The index has the keys by their hashes, and knows when they end. So a scan seldom reads a record, and a
 /// count seldom walks the keys. To be made in the replica's turns.
 /// </summary>
-internal sealed class ReplicaScan(int range, ReplicaReads reads, IHeldKeys held, Peers peers)
+internal sealed class ReplicaScan(int range, ReplicaReads reads, IHeldKeys held, DeletionTable deletions, TimeProvider time)
 {
     private const int ReadsAtOnce = 32;
     private const int MinPage = 16;
@@ -64,12 +65,12 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, IHeldKeys held,
     }
 
     /// <summary>No index tells which values an unfinished deletion covers.</summary>
-    private bool IsBeingDeleted(string bucket) => peers.Deletions.Unfinished.Any(deletion => deletion.Bucket == bucket);
+    private bool IsBeingDeleted(string bucket) => deletions.Unfinished.Any(deletion => deletion.Bucket == bucket);
 
     /// <summary>The answer for the whole range; null if that takes a walk over its keys.</summary>
     private async ValueTask<ScannedRange?> AnswerFromTotalsAsync(RangeKeys index, ScanCall call)
     {
-        var (isBeingDeleted, totals, now) = (IsBeingDeleted(call.Bucket), index.TotalsOf(call.Bucket), peers.Time.GetUtcNow());
+        var (isBeingDeleted, totals, now) = (IsBeingDeleted(call.Bucket), index.TotalsOf(call.Bucket), time.GetUtcNow());
         if (totals.Damaged > 0) return null;
         if (call.Detail != ScanDetail.AllKeys && totals.Tombstones == totals.Keys && totals.Intents == 0)
             return CountOf(totals, expired: 0);
@@ -102,7 +103,7 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, IHeldKeys held,
 
     private async ValueTask<Liveness[]> StatesOfAsync(RangeKeys index, List<IndexedKey> page, bool isBeingDeleted)
     {
-        var now = peers.Time.GetUtcNow().UtcTicks;
+        var now = time.GetUtcNow().UtcTicks;
         var states = page.Select(key => key switch
         {
             _ when key.Is(KeyTraits.Damaged) => Liveness.Unsure,
@@ -124,7 +125,7 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, IHeldKeys held,
         var isUnchanged = (await index.FindAsync(key))?.State.Digest == digest;
         if (!isUnchanged || RegisterRecords.ProposalOf(set) is not { } record) return Liveness.Unsure;
         if (record.Content.IsTombstone) return Liveness.Tombstone;
-        var isCovered = peers.Deletions.CutoffOf(key) is > 0 and var cutoff && record.Written.UnixMilliseconds <= cutoff;
-        return isCovered || record.Content.HasExpired(peers.Time.GetUtcNow()) ? Liveness.Ended : StateOfLive(record.Content);
+        var isCovered = deletions.CutoffOf(key) is > 0 and var cutoff && record.Written.UnixMilliseconds <= cutoff;
+        return isCovered || record.Content.HasExpired(time.GetUtcNow()) ? Liveness.Ended : StateOfLive(record.Content);
     }
 }

@@ -8,7 +8,9 @@ namespace OrleansKv.Ring;
 /// Raises the N of buckets, step by step (docs/internals/ring-changes.md). Each step is one decision on the ring or the catalog, so any
 /// member can take the next. Used from the turns of the ring grain.
 /// </summary>
-internal sealed class BucketRaises(RingAgreement agreement, ClusterCatalog catalog, Peers peers, HybridLogicalClock clock)
+internal sealed class BucketRaises(
+    RingAgreement agreement, ClusterCatalog catalog, NodeCatalog nodeCatalog, TimeProvider time, CoordinationOptions options,
+    HybridLogicalClock clock)
 {
     /// <summary>Every message about the ring names them. Further buckets wait for the next round.</summary>
     public const int MaxAtOnce = 256;
@@ -18,14 +20,14 @@ internal sealed class BucketRaises(RingAgreement agreement, ClusterCatalog catal
     /// <summary>The switch that all nodes were last found to know, and when.</summary>
     private (long SwitchedAt, long Since) _known;
 
-    public bool IsWanted => Rising(peers.Catalog.State).Length > 0;
+    public bool IsWanted => Rising(nodeCatalog.State).Length > 0;
 
-    private DateTimeOffset Deadline => peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
+    private DateTimeOffset Deadline => time.GetUtcNow() + options.RequestTimeout;
 
     /// <summary>Takes the next step, if the nodes' reports allow it.</summary>
     public async Task ContinueAsync(RingSnapshot ring, IReadOnlyDictionary<string, MoveReport> reports)
     {
-        var state = peers.Catalog.State;
+        var state = nodeCatalog.State;
         var stored = ring.Nodes.Min(node => reports.GetValueOrDefault(node)?.CatalogVersion ?? 0);
         if (ring.State.Raise is not { } raise)
         {
@@ -75,8 +77,8 @@ internal sealed class BucketRaises(RingAgreement agreement, ClusterCatalog catal
     /// <summary>Requests that began with the old N get time to end. Only their success depends on this, not their correctness.</summary>
     private bool HaveRequestsEnded(long switchedAt)
     {
-        if (_known.SwitchedAt != switchedAt) _known = (switchedAt, peers.Time.GetTimestamp());
-        return peers.Time.GetElapsedTime(_known.Since) >= peers.Options.RequestTimeout;
+        if (_known.SwitchedAt != switchedAt) _known = (switchedAt, time.GetTimestamp());
+        return time.GetElapsedTime(_known.Since) >= options.RequestTimeout;
     }
 
     private BucketEntry[] Rising(CatalogState state)

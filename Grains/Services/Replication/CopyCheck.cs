@@ -3,7 +3,7 @@ using OrleansKv.Coordination;
 namespace OrleansKv.Replication;
 
 /// <summary>Finds what a linearizable copy has that a full copy from this cluster would not replace, or must not.</summary>
-internal sealed class CopyCheck(Peers peers, LinkChannel channel, BucketDigests digests)
+internal sealed class CopyCheck(TimeProvider time, ReplicationTable table, LinkChannel channel, BucketDigests digests)
 {
     /// <summary>Looks at a page of the target's keys. The place is null at the start, and after the last page.</summary>
     public async Task<(List<KeyPair> Conflicts, SlicePlace? Next)> StepAsync(
@@ -11,7 +11,7 @@ internal sealed class CopyCheck(Peers peers, LinkChannel channel, BucketDigests 
     {
         from ??= SlicePlace.Start((await channel.AskAsync(link, bucket)).Report!.KeyRanges);
         // It does no harm to overwrite a value that is just expiring.
-        var at = peers.Time.GetUtcNow() + (state == CopyState.ToOverwrite ? default : DigestRules.ExpiryMargin);
+        var at = time.GetUtcNow() + (state == CopyState.ToOverwrite ? default : DigestRules.ExpiryMargin);
         var page = (await channel.AskAsync(link, bucket, new(at) { From = from })).Report!.Digests!;
         var (pairs, shared) = (await digests.PairAsync(bucket, page.Keys, at), SharedUpTo(link, bucket));
         return (pairs.FindAll(pair => LinkRules.Conflicts(state, pair, shared)), from.Past(page));
@@ -20,7 +20,7 @@ internal sealed class CopyCheck(Peers peers, LinkChannel channel, BucketDigests 
     /// <summary>Null if the time was too short to tell.</summary>
     public async Task<bool?> HasConflictAsync(ClusterLink link, string bucket, CopyState state, DateTimeOffset deadline)
     {
-        for (SlicePlace? place = null; peers.Time.GetUtcNow() < deadline;)
+        for (SlicePlace? place = null; time.GetUtcNow() < deadline;)
         {
             (var conflicts, place) = await StepAsync(link, bucket, state, place);
             if (conflicts.Count > 0 || place is null) return conflicts.Count > 0;
@@ -33,7 +33,7 @@ internal sealed class CopyCheck(Peers peers, LinkChannel channel, BucketDigests 
     /// The checkpoint was copied with the stores, so they have all that the link had sent by then. A bucket that another link has
     /// overwritten has lost writes of any age.
     /// </summary>
-    private long? SharedUpTo(ClusterLink link, string bucket) => peers.Replication.CopyOf(bucket)?.Branch is null
-        ? peers.Replication.CheckpointOf(link.Id, bucket)?.AnsweredAt.ToUnixTimeMilliseconds()
+    private long? SharedUpTo(ClusterLink link, string bucket) => table.CopyOf(bucket)?.Branch is null
+        ? table.CheckpointOf(link.Id, bucket)?.AnsweredAt.ToUnixTimeMilliseconds()
         : null;
 }

@@ -1,17 +1,19 @@
 using OrleansKv.Catalog;
 using OrleansKv.Changes;
 using OrleansKv.Coordination;
+using OrleansKv.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replication;
 
 /// <summary>The target's side of a comparison and its repair. Each method throws <see cref="LinkFailedException"/>.</summary>
-internal sealed class DigestAnswers(Peers peers, ReplicationTable table, LinkedBuckets buckets, BucketDigests digests, LinkRepair repair)
+internal sealed class DigestAnswers(
+    TimeProvider time, CurrentRing ring, ReplicationTable table, LinkedBuckets buckets, BucketDigests digests, LinkRepair repair)
 {
     public async Task<TargetReport> AnswerAsync(string bucket, LinkBatch batch, TargetReport report)
     {
-        var working = table.CheckpointsOf(bucket).Where(each => table.IsWorking(each, peers.Time.GetUtcNow()));
-        report = report with { KeyRanges = peers.Ring.Snapshot.KeyRanges, SentUpTo = working.Min(static at => (DateTimeOffset?)at.UpTo) };
+        var working = table.CheckpointsOf(bucket).Where(each => table.IsWorking(each, time.GetUtcNow()));
+        report = report with { KeyRanges = ring.Snapshot.KeyRanges, SentUpTo = working.Min(static at => (DateTimeOffset?)at.UpTo) };
         if (batch.Query is not { } query) return report;
         if (batch.Kind == BatchKind.Digests) return report with { Digests = await FindAsync(bucket, batch.ReadProperties()!, query) };
         foreach (var link in table.Links)
@@ -33,7 +35,7 @@ internal sealed class DigestAnswers(Peers peers, ReplicationTable table, LinkedB
             foreach (var own in some)
             {
                 var (key, set) = records[next];
-                if (DigestRules.DigestOf(own, isLinearizable: false, peers.Time.GetUtcNow()).Version == batch.Replaces![next])
+                if (DigestRules.DigestOf(own, isLinearizable: false, time.GetUtcNow()).Version == batch.Replaces![next])
                     records[next] = new(key, set with { Context = set.Context.Union(own.Set.Context) });
                 next++;
             }
@@ -49,7 +51,7 @@ internal sealed class DigestAnswers(Peers peers, ReplicationTable table, LinkedB
         if (own.Type != source.Type || own.Kind().IsLinearizable != source.Kind().IsLinearizable)
             return new([.. (query.Keys ?? []).Take(BucketDigests.PageKeys / 8).Select(static key => new ValueDigest(key))], query.UpTo);
         if (query.Keys is { } keys) return new(await digests.FindSomeAsync(bucket, keys, query.At), null);
-        if (!query.From!.Fits(peers.Ring.Snapshot.KeyRanges)) throw new LinkFailedException("The slice does not fit the target's ring.");
+        if (!query.From!.Fits(ring.Snapshot.KeyRanges)) throw new LinkFailedException("The slice does not fit the target's ring.");
         // More than the source's page, so that equal buckets end their pages at the same key.
         var page = await digests.ListAsync(bucket, query.From, query.UpTo, BucketDigests.PageKeys * 3 / 2, query.At);
         return page.UpTo == query.UpTo && DigestRules.SumOf(page.Keys) == query.Sum ? null : page;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Ring;
 
@@ -8,7 +9,7 @@ namespace OrleansKv.Replication;
 /// <summary>
 /// Calls a link's target beside the bucket's sender, at any URL that works. Each method throws <see cref="LinkFailedException"/>.
 /// </summary>
-internal sealed class LinkChannel(Peers peers, LinkedBuckets buckets, ILinkTransport transport)
+internal sealed class LinkChannel(NodeCatalog catalog, LinkedBuckets buckets, ILinkTransport transport)
 {
     /// <summary>By link, the URL to try first.</summary>
     private readonly ConcurrentDictionary<string, int> _urls = new(StringComparer.Ordinal);
@@ -35,7 +36,7 @@ internal sealed class LinkChannel(Peers peers, LinkedBuckets buckets, ILinkTrans
     public async Task<bool> StoreAsync(ClusterLink link, Checkpoint at, List<KeyVersions> records, long[]? replaces = null)
     {
         if (records.Count == 0) return true;
-        var bucket = peers.Catalog.FindWritten(at.Bucket) ?? throw new LinkFailedException("The bucket was dropped at the source.");
+        var bucket = catalog.FindWritten(at.Bucket) ?? throw new LinkFailedException("The bucket was dropped at the source.");
         var receipt = await SendAsync(link, at.Bucket, buckets.DataOf(link, at, bucket) with { Records = records, Replaces = replaces });
         return LinkRules.IsStored(at, receipt);
     }

@@ -5,8 +5,8 @@ namespace OrleansKv.Replication;
 
 /// <summary>Adds and changes links, and promotes copies.</summary>
 internal sealed class LinkRequests(
-    Peers peers, ReplicationTable table, ReplicationSync sync, LinkedBuckets buckets, ILinkTransport transport,
-    LinkViews views, CopyCheck copies, LinkChannel channel, PartedClusters parted, ILogger<ReplicatorGrain> logger)
+    TimeProvider time, ReplicationTable table, ReplicationSync sync, LinkedBuckets buckets, ILinkTransport transport, LinkViews views,
+    CopyCheck copies, LinkChannel channel, PartedClusters parted, ILogger<ReplicatorGrain> logger)
 {
     private const int BucketsAtOnce = 8;
 
@@ -54,7 +54,7 @@ internal sealed class LinkRequests(
 
     private async Task<RequestError?> CheckRestoredAsync(ClusterLink link, List<string> warnings)
     {
-        var deadline = peers.Time.GetUtcNow() + CompareTime;
+        var deadline = time.GetUtcNow() + CompareTime;
         try
         {
             foreach (var at in table.State.Checkpoints.Where(each => each.LinkId == link.Id))
@@ -115,7 +115,7 @@ internal sealed class LinkRequests(
         var (checkpoints, overwrites) = (new List<Checkpoint>(), request.Overwrites);
         try
         {
-            var (url, deadline) = (await FindUrlAsync(link, overwrites, synced, warnings), peers.Time.GetUtcNow() + CompareTime);
+            var (url, deadline) = (await FindUrlAsync(link, overwrites, synced, warnings), time.GetUtcNow() + CompareTime);
             foreach (var some in link.Buckets.Chunk(BucketsAtOnce))
                 if (Array.Find(await Task.WhenAll(some.Select(CheckAsync)), static each => each is not null) is { } refusal) return refusal;
             foreach (var some in link.Buckets.Chunk(BucketsAtOnce))

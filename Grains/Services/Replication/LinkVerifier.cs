@@ -1,5 +1,6 @@
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Ring;
 
 namespace OrleansKv.Replication;
 
@@ -8,8 +9,8 @@ namespace OrleansKv.Replication;
 /// only if neither side has changed it while the links delivered all that they had.
 /// </summary>
 internal sealed class LinkVerifier(
-    Peers peers, ReplicationTable table, ReplicationSync sync, LinkedBuckets buckets, BucketDigests digests, LinkChannel channel,
-    LinkRepair repair)
+    TimeProvider time, CurrentRing ring, ReplicationTable table, ReplicationSync sync, LinkedBuckets buckets, BucketDigests digests,
+    LinkChannel channel, LinkRepair repair)
 {
     /// <summary>These bound the memory and the time of a request. A repair must also send the values.</summary>
     private const int MaxSuspects = 16_384, MaxRepairs = 4_096;
@@ -17,7 +18,7 @@ internal sealed class LinkVerifier(
     private static readonly TimeSpan ScanTime = TimeSpan.FromSeconds(5), Patience = TimeSpan.FromSeconds(12);
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(200);
 
-    private DateTimeOffset Now => peers.Time.GetUtcNow();
+    private DateTimeOffset Now => time.GetUtcNow();
 
     public async Task<LinkReply> RunAsync(LinkRequest request)
     {
@@ -25,7 +26,7 @@ internal sealed class LinkVerifier(
         if (table.Links.FirstOrDefault(each => each.Name == request.Name) is not { } link) return new(LinkRules.NotFound);
         if (request.Buckets is not [var bucket] || table.CheckpointOf(link.Id, bucket) is not { } at)
             return new(RequestRules.Invalid("bucket must name a bucket of the link."));
-        var (from, ranges) = (request.After is null ? null : SlicePlace.Read(request.After), peers.Ring.Snapshot.KeyRanges);
+        var (from, ranges) = (request.After is null ? null : SlicePlace.Read(request.After), ring.Snapshot.KeyRanges);
         if (request.After is not null && from?.Fits(ranges) != true)
             return new(RequestRules.Invalid("after must be the token 'next' of the page before."));
         try
@@ -137,7 +138,7 @@ internal sealed class LinkVerifier(
     {
         await sync.AskForChecksAsync();
         var (own, other, end) = (Now, (await channel.AskAsync(link, bucket)).Clock, Now + Patience);
-        for (var passed = 0; Now < end; await Task.Delay(Poll, peers.Time))
+        for (var passed = 0; Now < end; await Task.Delay(Poll, time))
         {
             var received = (await channel.AskAsync(link, bucket)).Report!.SentUpTo;
             var sent = table.CheckpointOf(link.Id, bucket) is { } at && table.IsWorking(at, Now) ? at.UpTo : (DateTimeOffset?)null;

@@ -1,14 +1,16 @@
 using OrleansKv.Coordination;
+using OrleansKv.Deletions;
 
 namespace OrleansKv.Replication;
 
 /// <summary>Shows the links to operators. An idle link does not know whether its target still has the data, so this asks it.</summary>
-internal sealed class LinkViews(Peers peers, ReplicationTable table, ReplicationSync sync, LinkedBuckets buckets, LinkChannel channel)
+internal sealed class LinkViews(
+    TimeProvider time, DeletionTable deletions, ReplicationTable table, ReplicationSync sync, LinkedBuckets buckets, LinkChannel channel)
 {
     private const int BucketsAtOnce = 16;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
-    private DateTimeOffset Now => peers.Time.GetUtcNow();
+    private DateTimeOffset Now => time.GetUtcNow();
 
     public async Task<ReplicationView> ShowAsync(Synced synced, List<string> warnings)
     {
@@ -29,7 +31,7 @@ internal sealed class LinkViews(Peers peers, ReplicationTable table, Replication
     }
 
     private bool HasWithheld(Checkpoint at) =>
-        at.HasWithheld && peers.Deletions.All.Any(each => each.Bucket == at.Bucket && !ReplicationTable.Sends(at, each));
+        at.HasWithheld && deletions.All.Any(each => each.Bucket == at.Bucket && !ReplicationTable.Sends(at, each));
 
     /// <summary>The checkpoints as the target's answers leave them. The senders look into what is not confirmed in time.</summary>
     private async Task<List<Checkpoint>> CheckAsync(ClusterLink link, List<Checkpoint> checkpoints)
@@ -39,7 +41,7 @@ internal sealed class LinkViews(Peers peers, ReplicationTable table, Replication
         foreach (var some in following.Chunk(BucketsAtOnce).TakeWhile(_ => Now - began < Patience))
         {
             var calls = Task.WhenAll(some.Select(async each => shown[each.Index] = await AskAsync(link, each.Item)));
-            if (await Waits.EndsWithinAsync(calls, Patience, peers.Time)) await calls;
+            if (await Waits.EndsWithinAsync(calls, Patience, time)) await calls;
         }
 
         if (following.Exists(each => shown[each.Index].AnsweredAt < began)) await sync.AskForChecksAsync();

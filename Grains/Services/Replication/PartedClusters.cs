@@ -10,13 +10,13 @@ namespace OrleansKv.Replication;
 /// reaped a delete that the other never got. A new link between the two would then bring the value back.
 /// </summary>
 internal sealed class PartedClusters(
-    Peers peers, ReplicationTable table, ReplicationSync sync, LinkedBuckets buckets, ReapingOptions reaping)
+    NodeCatalog catalog, TimeProvider time, ReplicationTable table, ReplicationSync sync, LinkedBuckets buckets, ReapingOptions reaping)
 {
     /// <summary>Stores how far a link has come with the buckets that it is about to lose. Linearizable ones are compared instead.</summary>
     public async Task<RequestError?> NoteAsync(IEnumerable<Checkpoint> ending)
     {
         // Release 0.3.0 would drop the field Parted from its catalog.
-        if (peers.Catalog.State.Level < FeatureLevel.PeerProof) return null;
+        if (catalog.State.Level < FeatureLevel.PeerProof) return null;
         var copies = ending.Where(at => at.TargetHistory is not null && buckets.FindOwn(at.Bucket)?.Consistency != Consistency.Linearizable)
             .Select(at => (table.CopyOf(at.Bucket) ?? new(at.Bucket, 0, sync.NewId())) with
             {
@@ -48,7 +48,7 @@ internal sealed class PartedClusters(
         table.CopyOf(bucket)?.Parted is { } parted && other?.StartsWith(parted.History, StringComparison.Ordinal) == true ? parted : null;
 
     private DateTimeOffset? LongPartedAt(string bucket, string? other) =>
-        Find(bucket, other)?.At is { } at && peers.Time.GetUtcNow() - at > reaping.Grace ? at : null;
+        Find(bucket, other)?.At is { } at && time.GetUtcNow() - at > reaping.Grace ? at : null;
 
     private DateTimeOffset? EmptiedAt(string bucket) => buckets.DeletionsOf(bucket).Where(static each => each.Scope != DeletionScope.Prefix)
         .Max(static each => (DateTimeOffset?)DateTimeOffset.FromUnixTimeMilliseconds(each.Cutoff));

@@ -1,3 +1,4 @@
+using OrleansKv.Catalog;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
@@ -18,11 +19,13 @@ internal enum RecoveryStage
 /// Ends transactions in place of their coordinators, like DynamoDB's recovery manager (Idziorek et al., 2023). Every step goes
 /// through a proposer and can be repeated. So any number of nodes may do this at once, also beside a coordinator that is only slow.
 /// </summary>
-internal sealed class TransactionRecovery(Peers peers, Registers registers, BucketLookup buckets, ILogger<TransactionSweep> logger)
+internal sealed class TransactionRecovery(
+    TimeProvider time, CoordinationOptions options, NodeCatalog catalog, Registers registers, BucketLookup buckets,
+    ILogger<TransactionSweep> logger)
 {
     private const int KeysAtOnce = 16;
 
-    private DateTimeOffset Deadline => peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
+    private DateTimeOffset Deadline => time.GetUtcNow() + options.RequestTimeout;
 
     /// <summary>Takes a table's entry as far as it can now.</summary>
     public async Task<RecoveryStage> RecoverAsync(int n, int table, TableEntry entry, RecoveryStage stage)
@@ -54,8 +57,8 @@ internal sealed class TransactionRecovery(Peers peers, Registers registers, Buck
     /// <summary>The deadline may be from a wrong clock, so it counts only as long as a request can last.</summary>
     private bool ArePreparesOver(TableEntry entry, Manifest manifest)
     {
-        var (now, margin) = (peers.Time.GetUtcNow().ToUnixTimeMilliseconds(), 2 * (long)peers.Options.ReplicaTimeout.TotalMilliseconds);
-        return now - margin >= manifest.Deadline || entry.IsIdle(now, (long)peers.Options.MaxRequestTimeout.TotalMilliseconds + margin);
+        var (now, margin) = (time.GetUtcNow().ToUnixTimeMilliseconds(), 2 * (long)options.ReplicaTimeout.TotalMilliseconds);
+        return now - margin >= manifest.Deadline || entry.IsIdle(now, (long)options.MaxRequestTimeout.TotalMilliseconds + margin);
     }
 
     /// <summary>Pending also if the table does not answer.</summary>
@@ -67,7 +70,7 @@ internal sealed class TransactionRecovery(Peers peers, Registers registers, Buck
 
     private async Task<bool> SettleAsync(ObjectKey key, Verdict verdict, long catalogVersion)
     {
-        var knowsBucket = peers.Catalog.State.Version >= catalogVersion;
+        var knowsBucket = catalog.State.Version >= catalogVersion;
         return buckets.PropertiesOf(key.Bucket) is { Consistency: Consistency.Linearizable, N: var n }
             ? Succeeded(await registers.RunAsync(key, n, new(RegisterAction.Settle) { Verdict = verdict }, Deadline))
             : knowsBucket;

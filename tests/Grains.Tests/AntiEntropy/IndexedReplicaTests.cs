@@ -155,7 +155,8 @@ public sealed class IndexedReplicaTests : IAsyncLifetime
 
     private async Task<ScannedRange> ScanAsync(ScanDetail detail)
     {
-        var scan = new ReplicaScan(0, _replica.Reads, _replica.Grain.Indexes, _replica.Fakes.Services);
+        var peers = _replica.Fakes.Services;
+        var scan = new ReplicaScan(0, _replica.Reads, _replica.Grain.Indexes, peers.Deletions, peers.Time);
         return (await scan.ScanAsync(new ScanCall("db", 3, 0, [1], 0, detail), int.MaxValue, int.MaxValue, static () => false)).Held;
     }
 

@@ -44,7 +44,7 @@ public sealed class TransactionFaultTests(LinearizableCluster cluster) : IClassF
         var table = TransactionTable.Read((await RunAsync(_kv, dead.Table, RegisterOperation.Read)).Content!);
         var peers = _kv.Service<Peers>();
         var impatient = new TransactionRecovery(
-            peers with { Options = peers.Options with { RequestTimeout = TimeSpan.FromMilliseconds(500) } }, _kv.Service<Registers>(),
+            peers.Time, peers.Options with { RequestTimeout = TimeSpan.FromMilliseconds(500) }, peers.Catalog, _kv.Service<Registers>(),
             _kv.Service<BucketLookup>(), Microsoft.Extensions.Logging.Abstractions.NullLogger<TransactionSweep>.Instance);
         var entry = table.Entries.Single(each => each.Number == dead.Id.Number);
 
