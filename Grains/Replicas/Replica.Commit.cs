@@ -1,10 +1,11 @@
+using System.Runtime.InteropServices;
 using OrleansKv.Consensus;
 using OrleansKv.Storage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 
-/// <summary>The commit step, and a replica's side of the change feed.</summary>
+/// <summary>The writes in flight, the commit step, and a replica's side of the change feed.</summary>
 internal sealed partial class Replica
 {
     /// <summary>
@@ -41,6 +42,40 @@ internal sealed partial class Replica
         }
     }
 
+    private WriteInFlight Enter(ObjectKey key)
+    {
+        var flight = CollectionsMarshal.GetValueRefOrAddDefault(_inFlight, key, out _) ??= new WriteInFlight();
+        flight.Users++;
+        return flight;
+    }
+
+    private void Leave(ObjectKey key, WriteInFlight flight)
+    {
+        if (--flight.Users == 0) _inFlight.Remove(key);
+    }
+
+    /// <summary>
+    /// The stored version set. Its contents are not checked here: most of them are about to be replaced. A damaged record
+    /// counts as missing: the store has begun a new epoch, so that no dot minted now claims to have seen what was in it.
+    /// </summary>
+    private async ValueTask<VersionSet> LoadAsync(ObjectKey key, WriteInFlight flight, VersionSet? arriving = null, bool isLatest = false)
+    {
+        var loading = flight.Loading;
+        if (loading is null)
+        {
+            var read = ReadStoredAsync(key, flight, arriving, isLatest);
+            if (read.IsCompletedSuccessfully) return flight.Newest ?? flight.SetLoaded(read.Result);
+            flight.Loading = loading = read.AsTask();
+        }
+
+        // The first waiter to resume sets the loaded set. If it writes at once, the other waiters must build on that write.
+        var stored = await loading;
+        return flight.Newest ?? flight.SetLoaded(stored);
+    }
+
+    private async ValueTask<VersionSet> ReadNewestAsync(ObjectKey key) => node.Deletions.Apply(
+        key, _inFlight.TryGetValue(key, out var flight) && flight.Newest is { } newest ? newest : await ReadStoredAsync(key));
+
     /// <summary>Whether an accept can do without the stored record. The change feed, a cut and a full disk need it.</summary>
     private bool ReplacesUnread(ObjectKey key, VersionSet record) =>
         node.Journal?.Follows(key.Bucket) != true && node.History?.HasCut != true && node.Catalog?.MayHoldPlain(key.Bucket) != true
@@ -50,6 +85,7 @@ internal sealed partial class Replica
     private async ValueTask CommitAsync(
         ObjectKey key, WriteInFlight flight, VersionSet set, StandIn? standIn, CommitCause cause = CommitCause.Write)
     {
+        if (Invariants.AreOn) AssertCommit(key, flight, set);
         uint? digest = null;
         // A write in flight may have the same set and still fail. Only what was loaded is known to be durable.
         if (flight.BeginWrite(set))
@@ -90,5 +126,20 @@ internal sealed partial class Replica
         if (_searches.Count > 0) _searches.Remove(key.Bucket);
         var commit = new Commit(id.Range, key, set, digest, standIn);
         foreach (var observer in observers) observer.OnCommitted(commit);
+    }
+
+    private void AssertCommit(ObjectKey key, WriteInFlight flight, VersionSet set)
+    {
+        Invariants.Assert(_inFlight.GetValueOrDefault(key) == flight, "All writes of a key that are in flight build on each other.");
+        if (set.IsRegister())
+        {
+            var held = flight.Newest ?? VersionSet.Empty;
+            Invariants.Assert(RegisterRecords.BallotOf(set) >= RegisterRecords.BallotOf(held), "The ballot of a record never falls.");
+            return;
+        }
+
+        var dots = set.Siblings.Select(static sibling => sibling.Dot);
+        Invariants.Assert(dots.Zip(dots.Skip(1)).All(static pair => pair.First.CompareTo(pair.Second) < 0), "Siblings are sorted by dot.");
+        Invariants.Assert(dots.All(set.Context.Contains), "The context of a set covers each of its siblings.");
     }
 }

@@ -17,8 +17,7 @@ internal sealed partial class Replica
             if (await store.ReadAsync(key) is not { } held) return false;
             var left = leftOf(flight.SetLoaded(held));
             if (ReferenceEquals(left, held)) return false;
-            // A new dot stands for all earlier ones of its actor, so none of those may be forgotten.
-            if (Counter.Actor is var actor && held.Context.HighestCounter(actor) > 0) Counter.Renew(actor);
+            RenewBeforeForgetting(held);
             await CommitAsync(key, flight, left, standIn: null, left.IsNothing ? CommitCause.Removal : CommitCause.Write);
             return true;
         }

@@ -17,7 +17,6 @@
 //    the write could land after a new replica has copied the range.
 // 7. Plain versions and linearizable records never overwrite each other. An accept never lowers the ballot of a readable record.
 
-using System.Runtime.InteropServices;
 using OrleansKv.Catalog;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
@@ -171,8 +170,7 @@ internal sealed partial class Replica(
             if (CarriesDamage(next, command.Set))
             {
                 node.Completeness.Doubt(id.Range);
-                // A new dot covers all earlier ones of its actor, so that actor must not mint again once one is forgotten.
-                if (current.Context.HighestCounter(Counter.Actor) > 0) Counter.Renew(Counter.Actor);
+                RenewBeforeForgetting(current);
                 next = command.Set;
             }
 
@@ -324,6 +322,13 @@ internal sealed partial class Replica(
         logger.OlderThanKnown(id, counter.Actor.Epoch);
     }
 
+    /// <summary>A new dot covers all earlier ones of its actor, so that actor must not mint again once one is forgotten.</summary>
+    private void RenewBeforeForgetting(VersionSet set)
+    {
+        var actor = Counter.Actor;
+        if (set.Context.HighestCounter(actor) > 0) Counter.Renew(actor);
+    }
+
     /// <summary>Maps a store's exception to a status. A store that has failed for good ends the node.</summary>
     private WriteStatus NotStored(IOException exception)
     {
@@ -343,40 +348,6 @@ internal sealed partial class Replica(
                 return WriteStatus.StoreFailed;
         }
     }
-
-    private WriteInFlight Enter(ObjectKey key)
-    {
-        var flight = CollectionsMarshal.GetValueRefOrAddDefault(_inFlight, key, out _) ??= new WriteInFlight();
-        flight.Users++;
-        return flight;
-    }
-
-    private void Leave(ObjectKey key, WriteInFlight flight)
-    {
-        if (--flight.Users == 0) _inFlight.Remove(key);
-    }
-
-    /// <summary>
-    /// The stored version set. Its contents are not checked here: most of them are about to be replaced. A damaged record
-    /// counts as missing: the store has begun a new epoch, so that no dot minted now claims to have seen what was in it.
-    /// </summary>
-    private async ValueTask<VersionSet> LoadAsync(ObjectKey key, WriteInFlight flight, VersionSet? arriving = null, bool isLatest = false)
-    {
-        var loading = flight.Loading;
-        if (loading is null)
-        {
-            var read = ReadStoredAsync(key, flight, arriving, isLatest);
-            if (read.IsCompletedSuccessfully) return flight.Newest ?? flight.SetLoaded(read.Result);
-            flight.Loading = loading = read.AsTask();
-        }
-
-        // The first waiter to resume sets the loaded set. If it writes at once, the other waiters must build on that write.
-        var stored = await loading;
-        return flight.Newest ?? flight.SetLoaded(stored);
-    }
-
-    private async ValueTask<VersionSet> ReadNewestAsync(ObjectKey key) => node.Deletions.Apply(
-        key, _inFlight.TryGetValue(key, out var flight) && flight.Newest is { } newest ? newest : await ReadStoredAsync(key));
 
     /// <summary>
     /// True when a sibling that did not come with the command fails its checksum. No dot may be minted beside it: it would

@@ -91,6 +91,7 @@ internal sealed class CatalogJournal(NodeStates states, NodeCatalog catalog, Rin
 
         _keepers.Clear();
         if (record.Cluster == State.Cluster) StoredVersion = record.Version;
+        Invariants.Assert(StoredVersion <= State.Version, "The stored catalog is never ahead of the one in memory.");
         return true;
     }
 

@@ -148,6 +148,7 @@ internal sealed class RingAgreement(
             return Vote(isGiven: false) with { Refusal = "it has met its cluster, which has another catalog" };
         // A ballot is promised once: a proposer that has crashed may use it again, for another value.
         if (Compare(ballot, journal.Record.Promised) < (proposal is null ? 1 : 0)) return Vote(isGiven: false);
+        Invariants.Assert(Compare(ballot, journal.Record.AcceptedBallot) >= 0, "An acceptor never votes below its accepted ballot.");
         var promised = journal.Record with { Promised = ballot };
         journal.Change(proposal is null ? promised : promised with { AcceptedBallot = ballot, Accepted = proposal });
         // Build the vote before the wait for the store. What the node accepts during that wait is no part of this promise.

@@ -242,6 +242,8 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
         if (register.Changes == 0 && found.IsStable)
             return found.IsConfirmed || batch.TrueForAll(static each => each.MayBeStale) ? ConsensusStatus.Ok : await term.ConfirmAsync();
         var proposal = register.Propose(ballot);
+        Invariants.Assert(term.Owns(proposal), "A proposer uses only the ballots of its own term.");
+        Invariants.Assert(ballot > (found.Accepted?.Ballot ?? 0), "A proposal has a higher ballot than the state that it continues.");
         // INCR and then EXPIRE makes a short-lived key too.
         if (found.Accepted?.Content.ExpiresAt is null) range.Acceptor.Memory.Created(key, proposal.Content);
         return await term.AcceptAsync(key, proposal, found.MetDamage);

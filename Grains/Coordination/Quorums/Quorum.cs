@@ -3,11 +3,10 @@ using OrleansKv.Telemetry;
 namespace OrleansKv.Coordination;
 
 /// <summary>
-/// The quorum of a request, and what becomes of each replica that it asks. Used from the turns of one grain activation only. It
-/// is decided when enough have answered, or when all have answered or failed: a quorum that is out of reach waits for
-/// the rest, so that the failure says what each replica did. What comes after a replica was given up does not count.
-/// Fallbacks are added when they are asked. There are two sides while a key range moves: a write needs a quorum of the home replicas by
-/// which reads go, and one of those to or from which the range moves. Every other request needs nothing of the second side.
+/// Counts the answers of the replicas that one request asks. It is decided when enough have answered, or when all have answered or failed.
+/// So a quorum that is out of reach still waits for the rest, and its error says what each replica did. An answer that comes after its
+/// replica has timed out does not count. While a key range moves, a write needs a joint quorum with two sides: the home replicas that serve
+/// reads, and those to or from which the range moves. Other requests have only the first side. Used in the turns of one grain activation.
 /// </summary>
 internal sealed class Quorum
 {
@@ -23,10 +22,10 @@ internal sealed class Quorum
     private int _hedged;
     private int _open;
 
-    /// <param name="table">The replicas of the ring by which the request goes.</param>
+    /// <param name="table">The replicas of the ring that the request uses.</param>
     /// <param name="needed">How many home replicas must answer.</param>
-    /// <param name="homes">The home replicas by which reads go.</param>
-    /// <param name="others">Those to or from which the key range moves, where a quorum of them is needed as well; else none.</param>
+    /// <param name="homes">The home replicas that serve reads.</param>
+    /// <param name="others">The second side: the replicas to or from which the key range moves. Empty if there is none.</param>
     /// <param name="ofOthers">How many of those must answer, if that differs.</param>
     public Quorum(
         ReplicaTable table, NeededReplicas needed, ImmutableArray<ReplicaReference> homes, ImmutableArray<ReplicaReference> others,
@@ -50,10 +49,10 @@ internal sealed class Quorum
     /// <summary>All home replicas that are asked; their places are the first.</summary>
     public ImmutableArray<ReplicaReference> Homes { get; }
 
-    /// <summary>How many must answer; of two sides, of the one that is short.</summary>
+    /// <summary>How many must answer. In a joint quorum, this is of the side that has too few answers.</summary>
     public int Needed => IsSecondShort ? _second.Count : _first.Count;
 
-    /// <summary>How many have; of two sides, of the one that is short.</summary>
+    /// <summary>How many have answered, on the same side as <see cref="Needed"/>.</summary>
     public int Got => IsSecondShort ? _gotOfSecond : _gotOfFirst;
 
     /// <summary>True when enough have answered.</summary>
@@ -63,12 +62,12 @@ internal sealed class Quorum
     public bool IsLocal => _first.IsLocal || _second.IsLocal;
 
     /// <summary>
-    /// True when those that may lack what others have decide nothing while too few others have answered, and one may: fallbacks, and
-    /// <see cref="Lagging"/>.
+    /// If true, answers of fallbacks and of <see cref="Lagging"/> replicas do not decide the quorum while a home replica that is up to date
+    /// may still answer. They may lack versions that it has.
     /// </summary>
     public bool WaitsForHomes { get; init; }
 
-    /// <summary>The home replicas, a bit each, that fallbacks stood in for lately: they may lack what those keep.</summary>
+    /// <summary>A bit for each home replica that was lately away. Its hints may not have been delivered yet.</summary>
     public uint Lagging { get; init; }
 
     /// <summary>A replica that must have answered or failed before the quorum is decided, even if enough others have answered.</summary>
@@ -87,7 +86,7 @@ internal sealed class Quorum
     /// <summary>Completes when every replica has answered or failed.</summary>
     public Task Settled => _open == 0 ? Task.CompletedTask : (_settled ??= new TaskCompletionSource()).Task;
 
-    /// <summary>True while the replicas that are still open could make up the quorum, with some more of those that failed.</summary>
+    /// <summary>True while the open replicas, and <paramref name="more"/> others, could still make up the quorum.</summary>
     public bool IsWithinReach(int more = 0)
     {
         var (first, second) = (_gotOfFirst + more, _gotOfSecond + more);
@@ -116,11 +115,12 @@ internal sealed class Quorum
     /// <summary>The node whose answer came last while somebody waited for the decision.</summary>
     public string? LastAwaited { get; private set; }
 
-    /// <summary>Takes a fallback along, and returns its place.</summary>
+    /// <summary>Adds a fallback, and returns its place.</summary>
     /// <param name="fallback">The fallback.</param>
-    /// <param name="replaced">The replica whose place it takes, and on whose sides it counts, if it does where it is.</param>
+    /// <param name="replaced">The replica that it stands in for. It counts on the same sides, if its zone allows that.</param>
     public int Add(ReplicaReference fallback, int replaced)
     {
+        if (Invariants.AreOn) AssertUncounted(fallback.Node);
         var isOfFirst = _outcomes[replaced].IsOfFirst && _first.Counts(fallback.Node, _table);
         var isOfSecond = _outcomes[replaced].IsOfSecond && _second.Counts(fallback.Node, _table);
         _outcomes.Add((fallback.Node, isOfFirst, isOfSecond, ReplicaStatus.NotAsked, null));
@@ -132,7 +132,7 @@ internal sealed class Quorum
 
     /// <summary>Counts a replica that has acknowledged or answered.</summary>
     /// <param name="replica">The replica.</param>
-    /// <param name="isHedge">True for a fallback that was asked because a home replica is slow, and whose answer is to count like that one's.</param>
+    /// <param name="isHedge">True for a fallback that was asked because a home replica is slow. It counts as that replica.</param>
     public void Succeeded(int replica, bool isHedge = false)
     {
         if (!IsOpen(replica)) return;
@@ -154,7 +154,7 @@ internal sealed class Quorum
         if (_open == 0) _settled?.TrySetResult();
     }
 
-    /// <summary>The failure of a call, put into words: the first line, because Orleans puts stack traces into messages, and clients see this.</summary>
+    /// <summary>Notes a failed call. Clients see the reason, so it is cut before the stack trace that Orleans adds.</summary>
     public void Failed(int replica, Exception exception) =>
         Close(
             replica,
@@ -162,8 +162,8 @@ internal sealed class Quorum
             exception.Reason());
 
     /// <summary>
-    /// Waits until every replica has answered or failed. Those that were asked before and have not within the time-out are given up, after a
-    /// fallback was found for each where that is wanted; those that are asked later have a time-out of their own.
+    /// Waits until every replica has answered or failed. At the timeout, the open ones fail, and <paramref name="replace"/> may ask a
+    /// fallback for each. Fallbacks that are added during the wait have their own timeout.
     /// </summary>
     public async Task SettleAsync(TimeSpan timeout, TimeProvider time, Action<int>? replace = null)
     {
@@ -179,7 +179,7 @@ internal sealed class Quorum
         if (_open > 0) await Settled;
     }
 
-    /// <summary>Puts into words that the quorum was not met, with every replica's part in it.</summary>
+    /// <summary>The error for a quorum that was not met, with the outcome of each replica.</summary>
     public RequestError Failure(string detail, KvErrorCode code = KvErrorCode.QuorumNotMet) =>
         new(code, IsLocal ? $"{detail} Only replicas in the zone '{_table.Zone}' count." : detail, Needed, Got, Outcomes());
 
@@ -192,6 +192,9 @@ internal sealed class Quorum
             if (replica.Node == node) return true;
         return false;
     }
+
+    private void AssertUncounted(string node) =>
+        Invariants.Assert(!_outcomes.Exists(each => each.Node == node), "No node has two places in a quorum.");
 
     private bool MayAHomeKnowMore()
     {

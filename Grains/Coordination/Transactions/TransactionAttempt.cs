@@ -107,6 +107,7 @@ internal sealed class TransactionAttempt(TransactionRun run, TransactionId id)
     /// </summary>
     private async Task<PlanResult?> CommitAsync(PlanResult prepared)
     {
+        Invariants.Assert(!_isDoomed && !IsInDoubt, "A transaction commits only after every prepare has succeeded.");
         var (error, answer, _) = await run.Registers.DecideAsync(id, TableAction.Commit, FinishDeadline);
         if (error?.Outcome == FailureOutcome.Unknown) return Unknown("No majority confirmed the commit in time.");
         var state = error is null ? (TransactionState)answer!.Number : TransactionState.Aborted;

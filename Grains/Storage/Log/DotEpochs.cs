@@ -3,9 +3,9 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Storage.Log;
 
 /// <summary>
-/// The store's epoch and the mark of its counters. The mark in the log bounds what was handed out: no counter is ever more
-/// than one block above it, so that a store that is opened again goes on one block above it and repeats nothing, not
-/// even what was handed out and never written. Where the log does not keep up, a new epoch begins, of which the log may know nothing.
+/// The store's epoch, and the high-water mark of its dot counters. No counter is ever more than one block above the mark in the log. So a
+/// store that is opened again continues one block above that mark, and repeats no dot, not even one that was handed out and never written.
+/// If the log falls further behind than that, a new epoch begins.
 /// </summary>
 internal sealed class DotEpochs
 {
@@ -16,30 +16,30 @@ internal sealed class DotEpochs
     private readonly TimeProvider _time;
     private readonly Random _random;
 
-    /// <summary>Damage in segments that are there.</summary>
+    /// <summary>Damage in segments that still exist.</summary>
     private readonly List<DamagedExtent> _damage;
 
-    /// <summary>Of so many of them, the first ones, the log knows.</summary>
+    /// <summary>How many entries at the start of <see cref="_damage"/> are in the log.</summary>
     private int _toldDamage;
     private RemovedSegments _removed;
     private Actor _actor;
 
-    /// <summary>What each counter goes on from.</summary>
+    /// <summary>The value from which each counter continues.</summary>
     private ulong _start;
 
     /// <summary>The mark that the log has, and the one that the next batch brings.</summary>
     private ulong _durable;
     private ulong _mark;
 
-    /// <summary>How often something changed of which the log has to know, and how often it had by the last time that it was told.</summary>
+    /// <summary>Counts the changes that must be logged. <see cref="_written"/> is the count that the log has.</summary>
     private long _changes = 1;
     private long _written;
 
-    /// <summary>Goes on with an epoch above its highest mark in the log; without a mark, begins one after the last one known.</summary>
+    /// <summary>Continues an epoch above its highest mark in the log. Without a mark, it begins the next epoch.</summary>
     internal DotEpochs(string node, ulong previous, ulong? mark, TimeProvider time, Random random, RecoveredLog? log = null)
     {
         (_actor, _time, _damage, _removed) = (new Actor(node, previous), time, log?.Damage ?? [], log?.Removed ?? RemovedSegments.None);
-        // A source of its own: the other one may be in use by others by the time an epoch is needed.
+        // A separate generator: other threads may be using the given one when an epoch is needed.
         _random = new Random(random.Next());
         if (mark is { } last)
         {
@@ -52,13 +52,13 @@ internal sealed class DotEpochs
         }
     }
 
-    /// <summary>Under which dots are minted now.</summary>
+    /// <summary>The actor under which dots are minted now.</summary>
     internal Actor Actor { get { lock (_lock) return _actor; } }
 
     /// <summary>Damaged records that were found since the store was opened.</summary>
     internal long FoundDamage { get; private set; }
 
-    /// <summary>The damage that is known, without what nobody had acknowledged.</summary>
+    /// <summary>The known damage, without torn writes, which nobody had acknowledged.</summary>
     internal IReadOnlyCollection<string> Losses
     {
         get
@@ -67,7 +67,7 @@ internal sealed class DotEpochs
         }
     }
 
-    /// <summary>The dot after the last one of a counter, which may be of an epoch that is over.</summary>
+    /// <summary>A counter's next dot. Its last one may be of an earlier epoch.</summary>
     internal Dot Next(ref Dot last)
     {
         lock (_lock)
@@ -86,6 +86,7 @@ internal sealed class DotEpochs
                 _changes++;
             }
 
+            Invariants.Assert(last.Counter <= _durable + Block, "No counter is more than one block above the mark in the log.");
             return last;
         }
     }
@@ -128,7 +129,7 @@ internal sealed class DotEpochs
         lock (_lock) return _damage.FindAll(extent => extent.Segment == segment);
     }
 
-    /// <summary>Enters a segment that is to be removed: nothing in it may matter any more, once what has replaced it is durable.</summary>
+    /// <summary>Notes that a segment is to be removed. Nothing in it may matter once the records that replace it are durable.</summary>
     internal void Remove(int segment, int previousEnd)
     {
         lock (_lock)
@@ -139,7 +140,7 @@ internal sealed class DotEpochs
         }
     }
 
-    /// <summary>Lets go of damage in a segment that is gone.</summary>
+    /// <summary>Forgets the damage in a removed segment.</summary>
     internal void Forget(int segment)
     {
         lock (_lock)
@@ -149,7 +150,7 @@ internal sealed class DotEpochs
         }
     }
 
-    /// <summary>What the log has to know ahead of the next writes; null if it knows all. A segment begins with all, whatever others have said.</summary>
+    /// <summary>What must be logged before the next writes; null if nothing. A new segment asks for all of it again.</summary>
     internal PendingControl? TakePending(bool all = false)
     {
         lock (_lock)
@@ -160,7 +161,7 @@ internal sealed class DotEpochs
         }
     }
 
-    /// <summary>Says that what was taken is durable.</summary>
+    /// <summary>Notes that the result of <see cref="TakePending"/> is durable.</summary>
     internal void Confirm(PendingControl pending)
     {
         lock (_lock)
@@ -179,7 +180,7 @@ internal sealed class DotEpochs
     }
 }
 
-/// <summary>What the store has to say in its log ahead of the next writes, after so many changes.</summary>
+/// <summary>The control records that must be logged before the next writes.</summary>
 internal sealed record PendingControl(long Changes, Actor Actor, ulong Mark, DamagedExtent[] Damage, RemovedSegments Removed)
 {
     internal List<PendingRecord> Encode() =>

@@ -165,6 +165,7 @@ internal sealed class SegmentLog(
         var (segment, bytes) = (_newest!, LengthOf(records));
         if (bytes > 0)
         {
+            Invariants.Assert(!segment.IsSealed && bytes <= segment.Capacity - segment.End, "A batch goes into an open segment with room.");
             var buffers = Place(records, segment.Number, segment.End, allBeforeIsDurable: !_hasUnsynced);
             try
             {
@@ -312,6 +313,7 @@ internal sealed class SegmentLog(
         _segments[number] = _newest;
         _preparation = options.Fsync.LeastInterval == TimeSpan.Zero ? new SegmentPreparation(_newest, logger) : null;
         await NotFullAsync(file.SyncAsync());
+        Invariants.Assert(!_hasUnsynced, "A segment gets its final name only when all of the previous one is durable.");
         await NotFullAsync(directory.RenameAsync(unfinished, name));
         await NotFullAsync(directory.SyncAsync());
         if (previous is not null) await TrimAsync(previous);

@@ -259,6 +259,10 @@ internal sealed partial class GossipState
         if (ReferenceEquals(before, record)) return;
         member.Record = record;
         var isNewLife = record.Incarnation > before.Incarnation;
+        Invariants.Assert(record.Incarnation >= before.Incarnation, "A member's incarnation never falls.");
+        Invariants.Assert(
+            isNewLife || (record.Heartbeat >= before.Heartbeat && record.Status >= before.Status),
+            "Within an incarnation, a member's heartbeat and status only move forward.");
         if (isNewLife || record.Heartbeat > before.Heartbeat) Heard(member, isNewLife, now);
         if (record.Status != before.Status) StatusChanged(member, before.Status, now);
         if (!ReferenceEquals(record.Facts, before.Facts)) HearOpinions(record);

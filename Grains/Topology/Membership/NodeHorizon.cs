@@ -138,6 +138,7 @@ internal sealed class NodeHorizon(
 
     private void Change(KeptHorizon state)
     {
+        Invariants.Assert(state.Promised >= _state.Promised, "The promised horizon never falls.");
         _state = state;
         Wake();
     }

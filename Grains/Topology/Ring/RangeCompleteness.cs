@@ -1,18 +1,19 @@
 namespace OrleansKv.AntiEntropy;
 
 /// <summary>
-/// Of which key ranges this node holds all that it ever acknowledged. A node that lost its disk, or part of what was on it, lacks that until it has exchanged each range with the other home
-/// replicas: with few of them for buckets of few replicas, with more for others. Read by all replicas of the silo without a lock.
+/// Tracks the key ranges in which this node still has every write that it acknowledged. After a node has lost data, a range is incomplete
+/// until it is refilled from the other home replicas. Buckets with a larger N have more of those, so completeness is known up to some N.
+/// All replicas of the silo read it without a lock.
 /// </summary>
 internal sealed class RangeCompleteness
 {
     /// <summary>
-    /// By range that lacks something, or did when the filling under way began, the N up to which it lacks nothing of what this node was home of by that version of the range; null as long as
-    /// nothing is known.
+    /// For each range of the present refill, the N up to which it is complete, and the version of the range for which that holds. Null
+    /// while nothing is known.
     /// </summary>
     private volatile ImmutableDictionary<int, (int UpTo, long Version)>? _filling;
 
-    /// <summary>Ranges in which damage was found, and is not being made good yet.</summary>
+    /// <summary>Ranges in which damage was found, and whose refill has not begun.</summary>
     private ImmutableHashSet<int> _doubted = [];
     private volatile RecordKinds _suspect = RecordKinds.All;
     private volatile int _lapses;
@@ -24,10 +25,11 @@ internal sealed class RangeCompleteness
 
     private enum Age { Current, FoundOld, Refilling }
 
-    /// <summary>The largest N for which the node's replica of a range has all that it acknowledged to buckets of that N and of smaller ones: 0 when nothing is known, or sure.</summary>
+    /// <summary>The largest N up to which the node's replica of a range has all that it acknowledged; 0 if that is not known.</summary>
     /// <param name="range">The range.</param>
     /// <param name="version">
-    /// The version of the range that the question goes by. A node that lost its disk may have forgotten a newer ring with it, by which it was home of more: what it knows by another version says nothing.
+    /// The caller's version of the range. A node that lost its disk may also have forgotten a newer ring, in which it was home to more
+    /// buckets. So what it knows for another version does not count.
     /// </param>
     public int CompleteUpTo(int range, long version) => CompleteUpTo(range, version, RecordKinds.Plain);
 
@@ -80,7 +82,8 @@ internal sealed class RangeCompleteness
     internal bool IsUnsure => (MayHaveLostVotes || LostDisk is null) && !HasDecided;
 
     /// <summary>
-    /// Whether most of the other nodes have kept that this one is there. Until then it counts for nothing: if it lost its disk, it might find nobody who remembers it, and take itself for new.
+    /// Whether most other nodes have stored that this one exists. Until then its ranges count as incomplete: after a loss of its disk it
+    /// might meet nobody who remembers it, and take itself for a new node.
     /// </summary>
     public bool IsRemembered
     {
@@ -96,10 +99,10 @@ internal sealed class RangeCompleteness
     /// <summary>True from when the node is found to lack something until all its ranges are filled.</summary>
     internal bool IsRefilling => IsOld || IsDoubted || (Lacking is { } lacking ? lacking > 0 : MayHaveLostVotes);
 
-    /// <summary>The ranges that are being filled, or were since the filling under way began; null while nothing is known.</summary>
+    /// <summary>The ranges of the present refill, finished ones included; null while nothing is known.</summary>
     internal IEnumerable<int>? Filling => _filling?.Keys;
 
-    /// <summary>Says that damage took from a range what its node had acknowledged: what now takes its place may be older.</summary>
+    /// <summary>Notes that damage has taken acknowledged writes from a range. What replaces them may be older.</summary>
     public void Doubt(int range) => ImmutableInterlocked.Update(ref _doubted, static (doubted, range) => doubted.Add(range), range);
 
     /// <summary>Completes when the starting node has compared its mark with the peers that answer.</summary>
@@ -135,7 +138,7 @@ internal sealed class RangeCompleteness
 
     internal void ReleaseAll() => _released = null;
 
-    /// <summary>True while there are doubts that nobody has taken.</summary>
+    /// <summary>True while a doubted range waits for <see cref="TakeDoubted"/>.</summary>
     internal bool IsDoubted => !_doubted.IsEmpty;
 
     /// <summary>The ranges that are doubted, which then count as lacking something.</summary>
@@ -148,10 +151,10 @@ internal sealed class RangeCompleteness
         return taken;
     }
 
-    /// <summary>Says of the ranges that are to be filled up to which N each lacks nothing, by which version of it; of none when the node is filled; null when nothing is known.</summary>
+    /// <summary>Begins a refill. An empty table says that the node is complete, and null that nothing is known.</summary>
     internal void Set(ImmutableDictionary<int, (int UpTo, long Version)>? filling) => _filling = filling;
 
-    /// <summary>Says up to which N a range lacks nothing any more, by a version of it.</summary>
+    /// <summary>Notes that a range is complete up to an N, for one version of the range.</summary>
     internal void Completed(int range, int upTo, long version)
     {
         if (_filling is { } filling) _filling = filling.SetItem(range, (upTo, version));

@@ -72,12 +72,19 @@ internal sealed class SimulationRun
     public static SimulationResult Execute(SimulationOptions options, Action<string>? sink = null)
     {
         PlantedBug.Plant(options.PlantedBug);
+        var broken = new SortedSet<string>(StringComparer.Ordinal);
+        Invariants.Observer = invariant => broken.Add(invariant);
         try
         {
-            return options.Replication ? ReplicationRun.Execute(options, sink) : new SimulationRun(options, sink).Execute();
+            var result = options.Replication ? ReplicationRun.Execute(options, sink) : new SimulationRun(options, sink).Execute();
+            // A planted bug must be found by what clients can see, which is what proves the checks.
+            if (options.PlantedBug is not null) return result;
+            var violations = broken.Select(invariant => new Violation("invariant", result.VirtualTime, invariant));
+            return result with { Violations = result.Violations.AddRange(violations) };
         }
         finally
         {
+            Invariants.Observer = null;
             PlantedBug.Plant(null);
         }
     }

@@ -163,6 +163,7 @@ internal sealed class Journal(JournalStore store, JournalHead head, List<Journal
             var count = Math.Min(Math.Max(IndexAfter(before), pages.Count - (int)(maxBytes / PageBytes)), IndexAfter(HighWatermark));
             if (count == 0) return;
             var upTo = pages[count - 1].Last;
+            if (Invariants.AreOn) Invariants.Assert(upTo <= HighWatermark, "No entry above the high watermark is trimmed.");
             Update(head => head with { TrimmedUpTo = upTo });
             Discard(count);
         }
@@ -194,6 +195,7 @@ internal sealed class Journal(JournalStore store, JournalHead head, List<Journal
             var before = HighWatermark;
             (_writtenHead, _written) = (taken, Math.Max(_written, last));
             while (_inMemory.Count > PagesInMemory && _inMemory.Peek().Last <= _written) _inMemory.Dequeue().Entries = null;
+            if (Invariants.AreOn) Invariants.Assert(HighWatermark >= before, "The high watermark of a journal never falls.");
             if (HighWatermark > before) Wake();
             return ReferenceEquals(taken, _head) && last == _last && wasClosed == IsClosed;
         };
