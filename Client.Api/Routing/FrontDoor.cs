@@ -70,7 +70,7 @@ internal sealed class FrontDoor(
             await problems.WriteAsync(context, bad.Kind, bad.Message);
         }
 
-        Task HandleAsync(Admission admitted)
+        Task HandleAsync(GateResult admitted)
         {
             if (admitted.Budget is { } budget) context.Features.Set(budget);
             if (_node is not null) context.Response.Headers[HeaderNames.Node] = _node;

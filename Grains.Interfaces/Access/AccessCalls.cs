@@ -74,7 +74,7 @@ public sealed record AccessAnswer([property: Id(0)] AccessState State, [property
     [Id(3)]
     internal string? Doubt { get; init; }
 
-    /// <summary>Whether other machines are served while there are no keys. See <see cref="ProtectedMode"/>.</summary>
+    /// <summary>Whether other machines are served while there are no keys. Otherwise the node is in protected mode.</summary>
     [Id(4)]
     internal bool IsOpenToAnyone { get; init; }
 }

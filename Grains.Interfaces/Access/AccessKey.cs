@@ -180,3 +180,16 @@ internal static class AccessKeyText
 
     private static string Random(int length) => RandomNumberGenerator.GetHexString(length, lowercase: true);
 }
+
+/// <summary>What an access key may send and get in a second, at each door. Null: no limit. The names are stored.</summary>
+[GenerateSerializer, Immutable, Alias("kv.KeyLimits")]
+internal sealed record KeyLimits([property: Id(0)] int? RequestsPerSecond = null, [property: Id(1)] long? BytesPerSecond = null)
+{
+    /// <summary>As with the setting for all clients.</summary>
+    public const int LeastBytes = 1_024;
+
+    /// <summary>Why they cannot be used; null if they can.</summary>
+    public string? Check() => RequestsPerSecond < 1 ? "requestsPerSecond must be at least 1, or null for no limit."
+        : BytesPerSecond < LeastBytes ? $"bytesPerSecond must be at least {LeastBytes}, or null for no limit."
+        : null;
+}

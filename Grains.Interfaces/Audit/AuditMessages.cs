@@ -1,5 +1,4 @@
 using OrleansKv.Access;
-using OrleansKv.Traffic;
 
 namespace OrleansKv.Audit;
 
@@ -31,15 +30,6 @@ internal interface INodeAuditGrain : IGrainWithStringKey
     /// <summary>The node's entries; null if they have this digest.</summary>
     [Alias("Read")]
     ValueTask<ImmutableArray<AuditEntry>?> ReadAsync(long? unlessDigest);
-}
-
-/// <summary>Records an administrative change. It never fails: the change has been made.</summary>
-internal interface IAuditTrail
-{
-    /// <param name="who">Its caller.</param>
-    /// <param name="action">What was done, without keys and values.</param>
-    /// <param name="isSure">False if the call failed in a way that leaves its outcome unknown.</param>
-    Task RecordAsync(Requester who, string action, bool isSure);
 }
 
 /// <summary>An administrative change. The names of the properties are stored.</summary>

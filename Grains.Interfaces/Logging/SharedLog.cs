@@ -1,20 +1,11 @@
 namespace OrleansKv.Logging;
 
 /// <summary>
-/// The log messages of overload (5140 to 5149) and of certificates. They stand in one class, because .NET's generator writes several
-/// classes in an order that changes from build to build. The package would then not have the same bytes each time.
+/// The log messages of certificates and TLS. They stand in one class, because .NET's generator writes several classes in an order that
+/// changes from build to build. The package would then not have the same bytes each time.
 /// </summary>
 internal static partial class SharedLog
 {
-    [LoggerMessage(5140, LogLevel.Warning, "A request was refused as overloaded, at the limit of {Limit}. kv status counts further ones.")]
-    public static partial void Overloaded(this ILogger logger, string limit);
-
-    [LoggerMessage(5141, LogLevel.Warning, "Unfinished uploads fill their share of memory, so the slowest was ended.")]
-    public static partial void UploadEnded(this ILogger logger);
-
-    [LoggerMessage(5142, LogLevel.Warning, "Unread answers fill their share of memory, so the slowest was ended.")]
-    public static partial void DownloadEnded(this ILogger logger);
-
     [LoggerMessage(5200, LogLevel.Information, "The certificate for {Use} was renewed. It is valid until {Expires:u}.")]
     public static partial void LogRenewed(this ILogger logger, string use, DateTimeOffset expires);
 

@@ -1,6 +1,4 @@
-using System.Diagnostics.Metrics;
 using OrleansKv.Access;
-using OrleansKv.Telemetry;
 
 namespace OrleansKv.Traffic;
 
@@ -21,7 +19,7 @@ internal interface INodeTrafficGrain : IGrainWithStringKey
     ValueTask<TrafficReport> GetReportAsync();
 }
 
-/// <summary>See <see cref="RecentFlows"/>: the hashes of two flows, and the time since their last requests.</summary>
+/// <summary>The hashes of a node's two most recent flows, and the time since their last requests.</summary>
 [GenerateSerializer, Immutable, Alias("kv.FlowNews")]
 internal readonly record struct FlowNews(
     [property: Id(0)] uint Last, [property: Id(1)] TimeSpan LastAge, [property: Id(2)] uint Other, [property: Id(3)] TimeSpan OtherAge);
@@ -50,7 +48,7 @@ internal sealed record TrafficReport(
 /// <param name="Work">The cost that it has lately had running, on average.</param>
 /// <param name="Waited">The seconds that requests have spent in the fair queue.</param>
 /// <param name="Waiting">Requests that are there now.</param>
-/// <param name="Latencies">A histogram: see <see cref="Traffic.Latencies"/>.</param>
+/// <param name="Latencies">A histogram.</param>
 [GenerateSerializer, Immutable, Alias("kv.FlowReport")]
 internal sealed record FlowReport(
     [property: Id(0)] string Client, [property: Id(1)] string? Address, [property: Id(2)] bool HasKey, [property: Id(3)] string Bucket,
@@ -99,9 +97,14 @@ internal sealed record TopRow(
     [property: Id(3)] double BytesPerSecond, [property: Id(4)] double? P50Ms, [property: Id(5)] double? P99Ms,
     [property: Id(6)] int Waiting, [property: Id(7)] double RefusedPerSecond);
 
-internal static class TrafficMeter
-{
-    internal static readonly KnownCounter Refusals = new(
-        new Meter("OrleansKv"), "kv.admission.refused", "{request}",
-        "Requests that admission control refused, because they had waited too long or too many were waiting.");
-}
+/// <summary>The overload of a node or a front door in the last five minutes.</summary>
+/// <param name="RefusedRequests">Requests and connections that it refused at a limit of memory, requests or waiting time.</param>
+/// <param name="EndedUploads">Unfinished uploads that it ended to make room.</param>
+/// <param name="EndedDownloads">Unread answers that it ended to make room.</param>
+/// <param name="SecondsAgo">The age of the last of these.</param>
+[GenerateSerializer, Immutable, Alias("kv.OverloadReport")]
+internal sealed record OverloadReport(
+    [property: Id(0)] long RefusedRequests,
+    [property: Id(1)] long EndedUploads,
+    [property: Id(2)] long EndedDownloads,
+    [property: Id(3)] long SecondsAgo);

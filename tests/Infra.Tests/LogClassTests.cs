@@ -5,7 +5,7 @@ public sealed class LogClassTests
 {
     public static TheoryData<string> Projects =>
     [
-        "Client.Api", "Grains.Interfaces", "Redis/Commands",
+        "Admission", "Client.Api", "Grains.Interfaces", "Redis.Commands",
         .. Directory.GetDirectories(Path.Combine(RepositoryFiles.Root, "Libraries"))
             .Select(static path => $"Libraries/{Path.GetFileName(path)}"),
     ];

@@ -18,17 +18,19 @@ public sealed class PackageTests(BuiltPackages packages)
     [Theory]
     [InlineData("OrleansKv")]
     [InlineData("OrleansKv.Abstractions", "Microsoft.Orleans.Serialization.Abstractions")]
+    [InlineData("OrleansKv.Admission", "OrleansKv.Grains.Interfaces")]
     [InlineData("OrleansKv.Caching", "OrleansKv.Client.Http")]
     [InlineData("OrleansKv.AspNetCore", "OrleansKv.Client.Http")]
     [InlineData("OrleansKv.Client", "OrleansKv.Client.Http", "OrleansKv.Grains.Interfaces", "Microsoft.Orleans.Client", "Microsoft.Orleans.Sdk")]
-    [InlineData("OrleansKv.Client.Api", "OrleansKv.Grains.Interfaces", "Microsoft.OpenApi", "Microsoft.Orleans.Clustering.AdoNet", "Microsoft.Orleans.Sdk")]
+    [InlineData("OrleansKv.Client.Api", "OrleansKv.Admission", "OrleansKv.Grains.Interfaces", "Microsoft.OpenApi",
+        "Microsoft.Orleans.Clustering.AdoNet", "Microsoft.Orleans.Sdk")]
     [InlineData("OrleansKv.Client.Http", "OrleansKv.Abstractions", "Microsoft.Extensions.Logging.Abstractions",
         "Microsoft.Extensions.Features", "Microsoft.Extensions.ServiceDiscovery", "System.Text.Json",
         "Microsoft.Extensions.Configuration.Binder")]
     [InlineData("OrleansKv.Aspire", "OrleansKv.AspNetCore", "OpenTelemetry.Api.ProviderBuilderExtensions")]
     [InlineData("OrleansKv.Aspire.Hosting", "Aspire.Hosting")]
     [InlineData("OrleansKv.Grains", "OrleansKv.Grains.Interfaces", "Microsoft.Orleans.Reminders", "Microsoft.Orleans.Sdk",
-        "Microsoft.Orleans.Server", "Npgsql", "OrleansKv.Redis.Commands", "RocksDB")]
+        "Microsoft.Orleans.Server", "Npgsql", "OrleansKv.Admission", "OrleansKv.Redis.Commands", "RocksDB")]
     [InlineData("OrleansKv.Redis.Commands", "LuaCSharp")]
     [InlineData("OrleansKv.OpenTelemetry", "OpenTelemetry.Api")]
     [InlineData("OrleansKv.Grains.Interfaces", "OrleansKv.Abstractions", "Microsoft.Orleans.Connections.Security", "Microsoft.Orleans.Sdk")]

@@ -17,7 +17,10 @@ public sealed partial class LinkTests
 
     // Named one by one, because a checkout also has build output and the data of local clusters.
     private static readonly string[] Folders =
-        ["Client.Api", "Grains", "Grains.Interfaces", "Libraries", "Redis", "Silo", "Tool", "docs", "infra", "samples", "tests"];
+    [
+        "Admission", "Client.Api", "Commands", "Grains", "Grains.Interfaces", "Libraries", "Node", "Redis.Commands", "Redis.Listener",
+        "Silo", "Tool", "docs", "infra", "samples", "tests",
+    ];
 
     private static readonly string[] Files =
         ["README.md", "CHANGELOG.md", "kv", .. Folders.SelectMany(static folder => RepositoryFiles.Find(folder, "*"))];

@@ -72,23 +72,3 @@ internal sealed class RecentOverload(TimeProvider time, ILogger<RecentOverload> 
 
     private record struct Counts(long Period, long Refused, long Uploads, long Downloads);
 }
-
-/// <summary>The overload of a node or a front door in the last five minutes.</summary>
-/// <param name="RefusedRequests">Requests and connections that it refused at a limit of memory, requests or waiting time.</param>
-/// <param name="EndedUploads">Unfinished uploads that it ended to make room.</param>
-/// <param name="EndedDownloads">Unread answers that it ended to make room.</param>
-/// <param name="SecondsAgo">The age of the last of these.</param>
-[GenerateSerializer, Immutable, Alias("kv.OverloadReport")]
-internal sealed record OverloadReport(
-    [property: Id(0)] long RefusedRequests,
-    [property: Id(1)] long EndedUploads,
-    [property: Id(2)] long EndedDownloads,
-    [property: Id(3)] long SecondsAgo);
-
-internal static class OverloadMeter
-{
-    internal static readonly KnownCounter Ended = new(
-        new Meter("OrleansKv"), "kv.overload.ended", "{request}",
-        "Unfinished uploads and unread answers that were ended, because their share of memory was full.",
-        "kv.reason", "upload", "download");
-}

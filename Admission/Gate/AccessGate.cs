@@ -23,7 +23,7 @@ internal sealed class AccessGate(IAccessAnswers answers, ClientLimits limits, Ad
     /// <param name="request">Who asks for what.</param>
     /// <param name="run">Runs it. Gets the client's key, and its budget for <see cref="ClientLimits.Spend"/>.</param>
     /// <param name="cancellationToken">Ends the wait for the cluster.</param>
-    public async ValueTask<Denial?> RunAsync(ClientRequest request, Func<Admission, Task> run, CancellationToken cancellationToken)
+    public async ValueTask<Denial?> RunAsync(ClientRequest request, Func<GateResult, Task> run, CancellationToken cancellationToken)
     {
         var admission = await AdmitAsync(request, isCounted: true, cancellationToken);
         if (admission.Denial is not null) return admission.Denial;
@@ -33,7 +33,7 @@ internal sealed class AccessGate(IAccessAnswers answers, ClientLimits limits, Ad
     }
 
     /// <summary>The checks alone, for a protocol that runs requests later. Only counted requests meet the rate limit.</summary>
-    public async ValueTask<Admission> AdmitAsync(ClientRequest request, bool isCounted, CancellationToken cancellationToken)
+    public async ValueTask<GateResult> AdmitAsync(ClientRequest request, bool isCounted, CancellationToken cancellationToken)
     {
         var text = request.AccessKey is { Length: > 0 and <= AccessKeyText.MaxLength } ? request.AccessKey : null;
         // The limit comes first, and an unknown key counts against the address. So guessing keys cannot load the nodes.
@@ -49,7 +49,7 @@ internal sealed class AccessGate(IAccessAnswers answers, ClientLimits limits, Ad
         return new(denial ?? request.Needed.Check(answer), key, budget);
     }
 
-    private Admission Limit(ClientRequest request, AccessKey? key, bool isCounted)
+    private GateResult Limit(ClientRequest request, AccessKey? key, bool isCounted)
     {
         // An administrator must be able to raise a limit that its own key has used up.
         if (key?.Limits is not null && request.Needed.Need is AccessNeed.AdministerCluster or AccessNeed.Monitor
@@ -70,7 +70,7 @@ internal readonly record struct ClientRequest(string? AccessKey, IPAddress? Addr
 }
 
 /// <summary>A denial or none, and the client's key and budget. Those are null without access keys and without rate limits.</summary>
-internal readonly record struct Admission(Denial? Denial, AccessKey? Key = null, ClientBudget? Budget = null);
+internal readonly record struct GateResult(Denial? Denial, AccessKey? Key = null, ClientBudget? Budget = null);
 
 internal enum DenialKind { NoKey, NoRight, RateLimited, NotReady, Protected }
 
