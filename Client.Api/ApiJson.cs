@@ -3,6 +3,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using OrleansKv.Audit;
 using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Access.Hot;
 using OrleansKv.Client.Api.Access.Keys;
@@ -18,6 +19,7 @@ using OrleansKv.Deletions;
 using OrleansKv.Membership;
 using OrleansKv.Replication;
 using OrleansKv.Ring;
+using OrleansKv.Traffic;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Client.Api;
@@ -57,8 +59,8 @@ namespace OrleansKv.Client.Api;
 [JsonSerializable(typeof(AccessKeyDocument))]
 [JsonSerializable(typeof(AccessKeysDocument))]
 [JsonSerializable(typeof(HotKeysDocument))]
-[JsonSerializable(typeof(Traffic.TopView))]
-[JsonSerializable(typeof(Audit.AuditView))]
+[JsonSerializable(typeof(TopView))]
+[JsonSerializable(typeof(AuditView))]
 internal sealed partial class ApiJson : JsonSerializerContext;
 
 /// <summary>Writes a value as the API spells it. The API only writes these documents, so reading is refused.</summary>

@@ -1,5 +1,6 @@
+using OrleansKv.Admission.Memory;
+using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Client.Api.Routing;
-using OrleansKv.Configuration;
 
 namespace OrleansKv.Client.Api;
 
@@ -53,7 +54,7 @@ public sealed record ApiOptions
     public string AllowedOrigins { get; init; } = "";
 
     /// <summary>
-    /// Open connections; the web server closes further ones. In your own application, call <see cref="Hosting.KvKestrelLimits.Apply"/> for
+    /// Open connections; the web server closes further ones. In your own application, call <see cref="KvKestrelLimits.Apply"/> for
     /// it. 1 to 1,000,000; default 20,000.
     /// </summary>
     public int MaxConnections { get; init; } = 20_000;

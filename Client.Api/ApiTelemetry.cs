@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Runtime.CompilerServices;
-using OrleansKv.Telemetry;
+using OrleansKv.Admission.Load;
 
 namespace OrleansKv.Client.Api;
 
@@ -89,6 +89,6 @@ internal static class ApiMeter
     internal static void Start()
     {
         RuntimeHelpers.RunClassConstructor(typeof(ApiMeter).TypeHandle);
-        RuntimeHelpers.RunClassConstructor(typeof(Traffic.OverloadMeter).TypeHandle);
+        RuntimeHelpers.RunClassConstructor(typeof(OverloadMeter).TypeHandle);
     }
 }

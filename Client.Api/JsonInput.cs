@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Microsoft.Net.Http.Headers;
-using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
 using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Problems;
 

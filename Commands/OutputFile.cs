@@ -1,8 +1,8 @@
 using System.Runtime.InteropServices;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Storage.Files;
 
-namespace OrleansKv.Silo;
+namespace OrleansKv.Commands;
 
 /// <summary>
 /// A path that a command writes to. As with cp, a file keeps its mode, owner and links, and a pipe or a device is written to. Unlike

@@ -1,6 +1,6 @@
 using System.CommandLine.Parsing;
 
-namespace OrleansKv.Silo;
+namespace OrleansKv.Commands;
 
 /// <summary>The file name <c>-</c> means standard input or output. A file of that name is <c>./-</c>.</summary>
 internal static class StandardStreams

@@ -1,9 +1,9 @@
 using OrleansKv.Client.Api.Hosting;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Coordination;
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Serve;
+using OrleansKv.Node.Serve;
 
-namespace OrleansKv.Silo;
+namespace OrleansKv.Commands;
 
 /// <summary>Builds parts of command lines.</summary>
 internal static class Symbols

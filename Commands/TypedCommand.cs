@@ -1,4 +1,6 @@
-namespace OrleansKv.Silo;
+using OrleansKv.Commands.Processes;
+
+namespace OrleansKv.Commands;
 
 /// <summary>How a person calls this program, for the commands that its messages recommend.</summary>
 internal static class TypedCommand
@@ -15,5 +17,5 @@ internal static class TypedCommand
     public static string Plans => Tool is { } tool ? $"{tool} node" : $"{Program} plan";
 
     private static string? Tool =>
-        Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } name ? name : Up.Programs.IsSelfContained ? "kv" : null;
+        Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } name ? name : Programs.IsSelfContained ? "kv" : null;
 }

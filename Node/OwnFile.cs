@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using OrleansKv.Storage.Files;
 
-namespace OrleansKv.Silo;
+namespace OrleansKv.Node;
 
 /// <summary>Files that nobody but their owner reads or writes.</summary>
 internal static class OwnFile

@@ -1,4 +1,9 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Scripts;
+using OrleansKv.Redis.Commands.Table;
+using OrleansKv.Redis.Commands.Text;
+using OrleansKv.Redis.Commands.Values;
+
+namespace OrleansKv.Redis.Commands;
 
 /// <summary>A key's value as the store keeps it.</summary>
 /// <param name="Bytes">A string's own bytes, or an encoded collection.</param>

@@ -1,4 +1,8 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Scripts;
+using OrleansKv.Redis.Commands.Text;
+using OrleansKv.Redis.Commands.Values;
+
+namespace OrleansKv.Redis.Commands;
 
 internal readonly record struct KeySetLimits(int Databases, int MaxKeys, int MaxKeyBytes);
 

@@ -1,4 +1,6 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Scripts;
+
+namespace OrleansKv.Redis.Commands;
 
 /// <summary>
 /// Errors that Redis would not have given. Whoever wrote a transaction has not planned for its other commands to take effect without the

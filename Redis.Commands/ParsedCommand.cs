@@ -1,4 +1,9 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Scripts;
+using OrleansKv.Redis.Commands.Table;
+using OrleansKv.Redis.Commands.Types;
+using OrleansKv.Redis.Commands.Values;
+
+namespace OrleansKv.Redis.Commands;
 
 /// <summary>A command or a script, with all that its rights, its order and its way to the store depend on.</summary>
 internal sealed class ParsedCommand

@@ -1,8 +1,9 @@
 using System.Buffers;
 using System.Buffers.Text;
 using System.Text;
+using OrleansKv.Redis.Commands.Text;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands;
 
 /// <summary>A RESP value. A type that only RESP3 has is written in RESP2 as Redis writes it.</summary>
 internal abstract class Reply

@@ -1,7 +1,7 @@
 using System.Net;
-using OrleansKv.Configuration;
+using OrleansKv.Admission.Memory;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener;
 
 /// <summary>Settings of a node's Redis listener.</summary>
 internal sealed record RedisOptions

@@ -1,9 +1,9 @@
 using System.Diagnostics.Metrics;
 using System.Net;
 using System.Text;
-using OrleansKv.Telemetry;
+using OrleansKv.Admission.Load;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener;
 
 /// <summary>The Redis listener's log messages; event ids 5110 to 5119.</summary>
 internal static partial class RedisLog

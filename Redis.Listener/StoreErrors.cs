@@ -1,7 +1,7 @@
 using System.Text;
 using OrleansKv.Coordination;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener;
 
 /// <summary>
 /// Errors of the store. Only <c>UNKNOWN</c> leaves open whether the command ran. None begins with a word of Redis on which clients retry,

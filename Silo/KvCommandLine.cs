@@ -2,15 +2,16 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using OrleansKv.Client.Api.Health;
-using OrleansKv.Silo.Backup;
-using OrleansKv.Silo.Certificates;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Kubernetes;
-using OrleansKv.Silo.Plans;
-using OrleansKv.Silo.Serve;
-using OrleansKv.Silo.Store;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands;
+using OrleansKv.Commands.Backup;
+using OrleansKv.Commands.Certificates;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Kubernetes;
+using OrleansKv.Commands.Plans;
+using OrleansKv.Commands.Store;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Serve;
 
 namespace OrleansKv.Silo;
 

@@ -1,3 +1,4 @@
+using OrleansKv.Node;
 using OrleansKv.Silo;
 
 OwnFile.MaskForNodes(args);

@@ -1,10 +1,10 @@
 using Microsoft.AspNetCore.Http;
-using OrleansKv.Silo;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Data.Status;
-using OrleansKv.Silo.Plans;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Data.Status;
+using OrleansKv.Commands.Plans;
+using OrleansKv.Commands.Up;
 
 namespace OrleansKv.Tool;
 

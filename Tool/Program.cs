@@ -1,4 +1,5 @@
-using OrleansKv.Silo;
+using OrleansKv.Commands;
+using OrleansKv.Node;
 using OrleansKv.Tool;
 
 // The script of a checkout has said how it was called.

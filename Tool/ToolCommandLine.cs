@@ -1,8 +1,10 @@
 using OrleansKv.Client.Api.Health;
-using OrleansKv.Drill;
+using OrleansKv.Commands;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Silo;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Tool.Cluster;
+using OrleansKv.Tool.Drill;
 
 namespace OrleansKv.Tool;
 

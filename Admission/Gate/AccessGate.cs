@@ -1,7 +1,8 @@
 using System.Net;
-using OrleansKv.Traffic;
+using OrleansKv.Access;
+using OrleansKv.Admission.Queue;
 
-namespace OrleansKv.Access;
+namespace OrleansKv.Admission.Gate;
 
 /// <summary>Where the <see cref="AccessGate"/> looks access keys up.</summary>
 internal interface IAccessAnswers

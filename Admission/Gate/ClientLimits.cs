@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using OrleansKv.Access;
 
-namespace OrleansKv.Access;
+namespace OrleansKv.Admission.Gate;
 
 /// <summary>
 /// How much each client may send and get in a second: an access key or, without one, an address. It is the generic cell rate algorithm: of

@@ -1,6 +1,6 @@
-using OrleansKv.Traffic;
+using OrleansKv.Admission.Queue;
 
-namespace OrleansKv.Audit;
+namespace OrleansKv.Admission.Gate;
 
 /// <summary>Records an administrative change. It never fails: the change has been made.</summary>
 internal interface IAuditTrail

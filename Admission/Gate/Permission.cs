@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Primitives;
+using OrleansKv.Access;
 
-namespace OrleansKv.Access;
+namespace OrleansKv.Admission.Gate;
 
 /// <summary>What a request needs of its access key. HTTP routes, Redis commands and calls of Orleans clients all use this check.</summary>
 /// <param name="Need">What it needs on the cluster, or on each bucket.</param>

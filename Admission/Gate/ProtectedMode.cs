@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace OrleansKv.Access;
+namespace OrleansKv.Admission.Gate;
 
 /// <summary>Without access keys, nodes and front doors deal with their own machine alone, unless the operator has named the risk.</summary>
 internal static class ProtectedMode

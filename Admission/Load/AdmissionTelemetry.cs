@@ -1,7 +1,6 @@
 using System.Diagnostics.Metrics;
-using OrleansKv.Telemetry;
 
-namespace OrleansKv.Traffic;
+namespace OrleansKv.Admission.Load;
 
 internal static class TrafficMeter
 {

@@ -1,6 +1,4 @@
-using OrleansKv.Replicas;
-
-namespace OrleansKv.Access;
+namespace OrleansKv.Admission.Load;
 
 /// <summary>Counts which keys are requested most, by any protocol. It counts only while somebody looks.</summary>
 internal sealed class HotKeys(TimeProvider time)

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 
-namespace OrleansKv.Telemetry;
+namespace OrleansKv.Admission.Load;
 
 /// <summary>
 /// A counter whose series are all there from the start, at 0. One that came with its first event would hide that event from whoever watches for an increase.

@@ -1,10 +1,10 @@
-using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using OrleansKv.Admission.Memory;
 using OrleansKv.Logging;
-using OrleansKv.Telemetry;
+using OrleansKv.Traffic;
 
-namespace OrleansKv.Traffic;
+namespace OrleansKv.Admission.Load;
 
 /// <summary>
 /// What a node or a front door has lately refused or ended for lack of room, for <c>kv status</c>. No health check reads it: to take a busy

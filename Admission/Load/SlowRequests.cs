@@ -1,6 +1,7 @@
-using OrleansKv.Replicas;
+using OrleansKv.Admission.Queue;
+using OrleansKv.Traffic;
 
-namespace OrleansKv.Traffic;
+namespace OrleansKv.Admission.Load;
 
 /// <summary>
 /// The latest slow requests of a process. A request carries no trace through the node, which would slow all of them. Instead coordinators

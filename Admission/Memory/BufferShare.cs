@@ -1,4 +1,6 @@
-namespace OrleansKv.Traffic;
+using OrleansKv.Admission.Load;
+
+namespace OrleansKv.Admission.Memory;
 
 /// <summary>
 /// Bounds the memory that waits for the clients of one door: their unfinished uploads, or the answers that they have yet to read. When it

@@ -1,4 +1,4 @@
-namespace OrleansKv.Configuration;
+namespace OrleansKv.Admission.Memory;
 
 /// <summary>The defaults of limits in bytes. They follow the memory that the process may use: the machine's, its container's, or what <c>DOTNET_GCHeapHardLimit</c> leaves it.</summary>
 internal static class ProcessMemory

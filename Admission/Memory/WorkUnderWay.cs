@@ -1,4 +1,4 @@
-namespace OrleansKv.Configuration;
+namespace OrleansKv.Admission.Memory;
 
 /// <summary>
 /// Counts work under way, and the bytes of the values in it, against a bound for each: what is over one is refused before it begins, so

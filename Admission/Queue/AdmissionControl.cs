@@ -1,6 +1,7 @@
-using OrleansKv.Coordination;
+using OrleansKv.Admission.Load;
+using OrleansKv.Traffic;
 
-namespace OrleansKv.Traffic;
+namespace OrleansKv.Admission.Queue;
 
 /// <summary>
 /// Decides when the requests of clients begin, for all doors of a process. It lets in as much work as its <see cref="ConcurrencyLimit"/>

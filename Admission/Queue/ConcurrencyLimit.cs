@@ -1,4 +1,6 @@
-namespace OrleansKv.Traffic;
+using OrleansKv.Traffic;
+
+namespace OrleansKv.Admission.Queue;
 
 /// <summary>
 /// How much work may run at once. By Little's law, latency rises in proportion to that once the machine is busy. So the limit moves by the

@@ -1,6 +1,8 @@
 using System.Runtime.InteropServices;
+using OrleansKv.Admission.Load;
+using OrleansKv.Traffic;
 
-namespace OrleansKv.Traffic;
+namespace OrleansKv.Admission.Queue;
 
 /// <summary>An access key, or an address without one.</summary>
 internal sealed class FlowClient(string name)
@@ -116,7 +118,7 @@ internal sealed class FlowCounts(long period)
     public long Bytes { get; set; }
     public long Refused { get; set; }
     public double Waited { get; set; }
-    public int[] Latencies { get; } = new int[Traffic.Latencies.Bins];
+    public int[] Latencies { get; } = new int[Queue.Latencies.Bins];
 }
 
 /// <summary>Histograms of latency that nodes can add up: four bins for each doubling, from 0.1 ms to about 100 s.</summary>

@@ -1,8 +1,7 @@
 using System.Net;
 using OrleansKv.Access;
-using OrleansKv.Replicas;
 
-namespace OrleansKv.Traffic;
+namespace OrleansKv.Admission.Queue;
 
 /// <summary>Who sends a request: the name of its access key, and its address. Either may be unknown.</summary>
 internal readonly record struct Requester(string? Key, string? Address)

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
 using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Time;
 

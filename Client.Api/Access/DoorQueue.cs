@@ -1,9 +1,11 @@
 using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
+using OrleansKv.Admission.Load;
+using OrleansKv.Admission.Queue;
 using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Replicas;
-using OrleansKv.Traffic;
 
 namespace OrleansKv.Client.Api.Access;
 

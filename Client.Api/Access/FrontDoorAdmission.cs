@@ -1,5 +1,6 @@
-using OrleansKv.Configuration;
-using OrleansKv.Traffic;
+using OrleansKv.Admission.Load;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Client.Api.Hosting.Connections;
 
 namespace OrleansKv.Client.Api.Access;
 
@@ -22,7 +23,7 @@ internal sealed class FrontDoorAdmission(ApiOptions options, RecentOverload over
     public BufferShare Uploads { get; } =
         new(BufferKind.Upload, options.MaxConcurrentRequests, options.MaxValueBytesInFlight, overload, time);
 
-    /// <summary>See <see cref="Hosting.RequestHeads"/>.</summary>
+    /// <summary>See <see cref="RequestHeads"/>.</summary>
     public BufferShare Heads { get; } = new(BufferKind.Upload, int.MaxValue, options.MaxValueBytesInFlight, overload, time);
 
     public BufferShare Downloads { get; } =

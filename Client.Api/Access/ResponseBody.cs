@@ -1,5 +1,5 @@
 using System.IO.Pipelines;
-using OrleansKv.Traffic;
+using OrleansKv.Admission.Memory;
 
 namespace OrleansKv.Client.Api.Access;
 

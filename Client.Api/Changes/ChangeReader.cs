@@ -1,4 +1,5 @@
 using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
 using OrleansKv.Changes;
 using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Coordinators;

@@ -7,6 +7,8 @@ using OrleansKv.Coordination;
 using OrleansKv.Handoff;
 using OrleansKv.Membership;
 using OrleansKv.Reaping;
+using OrleansKv.Scrub;
+using OrleansKv.Traffic;
 using OrleansKv.Transfer;
 
 namespace OrleansKv.Client.Api.Cluster;
@@ -34,7 +36,7 @@ internal sealed record ClusterDocument(
 
     /// <summary>That of the answering front door, if it is not a part of a node.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public Traffic.OverloadReport? FrontDoorOverload { get; init; }
+    public OverloadReport? FrontDoorOverload { get; init; }
 
     /// <inheritdoc cref="FrontDoorOverload"/>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -102,7 +104,7 @@ internal sealed record NodeDocument(string Node, string Zone, int Weight, NodeRo
     public ImmutableArray<NodeTrouble>? Troubles { get; init; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public Traffic.OverloadReport? Overload { get; init; }
+    public OverloadReport? Overload { get; init; }
 
     /// <summary>What other nodes and itself believe of it, by their names.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -121,10 +123,10 @@ internal sealed record NodeDocument(string Node, string Zone, int Weight, NodeRo
     public ReapingDocument? Reaping { get; init; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public Scrub.ScrubStatus? Scrub { get; init; }
+    public ScrubStatus? Scrub { get; init; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public ImmutableArray<Traffic.RefusedCommand>? RefusedCommands { get; init; }
+    public ImmutableArray<RefusedCommand>? RefusedCommands { get; init; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ReadRepairCounts? ReadRepairs { get; init; }

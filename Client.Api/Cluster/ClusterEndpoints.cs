@@ -1,4 +1,5 @@
 using OrleansKv.Access;
+using OrleansKv.Admission.Load;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
 using OrleansKv.Client.Api.Coordinators;
@@ -6,14 +7,16 @@ using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
+using OrleansKv.Redis;
 using OrleansKv.Replication;
 using OrleansKv.Ring;
+using OrleansKv.Scrub;
 
 namespace OrleansKv.Client.Api.Cluster;
 
 /// <summary>Answers questions about the cluster.</summary>
 internal sealed class ClusterEndpoints(
-    ICoordinators coordinators, ProblemWriter problems, Traffic.RecentOverload overload, IEnumerable<IShownCertificate> certificates,
+    ICoordinators coordinators, ProblemWriter problems, RecentOverload overload, IEnumerable<IShownCertificate> certificates,
     TimeProvider time, ILocalSiloDetails? silo = null)
 {
     /// <summary>The cluster as the answering node sees it, and what all nodes say in a few numbers.</summary>
@@ -89,11 +92,11 @@ internal sealed class ClusterGrains(IGrainFactory grains, Lanes lanes)
 
     public IReplicationGrain Replication => At<IReplicationGrain>(lanes.Next());
 
-    public Scrub.IClusterScrubGrain Scrub => At<Scrub.IClusterScrubGrain>(lanes.Next());
+    public IClusterScrubGrain Scrub => At<IClusterScrubGrain>(lanes.Next());
 
     public IBackupGrain Backup => At<IBackupGrain>(lanes.Next());
 
-    public Redis.IImportGrain Import => At<Redis.IImportGrain>(lanes.Next());
+    public IImportGrain Import => At<IImportGrain>(lanes.Next());
 
     /// <summary>One that a call by this lane reaches.</summary>
     /// <exception cref="ClusterUnavailableException">No silo of the cluster hosts it yet.</exception>

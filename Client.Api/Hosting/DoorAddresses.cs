@@ -1,5 +1,5 @@
 using System.Net;
-using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
 
 namespace OrleansKv.Client.Api.Hosting;
 

@@ -1,10 +1,11 @@
 using System.Net;
 using Npgsql;
 using Orleans.Configuration;
-using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
 using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Client.Api.Export;
+using OrleansKv.Client.Api.Hosting.Connections;
 using OrleansKv.Configuration;
 using OrleansKv.Logging;
 using OrleansKv.Security;

@@ -1,4 +1,5 @@
 using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
 using OrleansKv.Client.Api.Access;
 
 namespace OrleansKv.Client.Api.Hosting;

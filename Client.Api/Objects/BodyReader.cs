@@ -1,10 +1,10 @@
 using System.Buffers;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Http.Metadata;
-using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
+using OrleansKv.Admission.Memory;
 using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Problems;
-using OrleansKv.Traffic;
 
 namespace OrleansKv.Client.Api.Objects;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Microsoft.Net.Http.Headers;
-using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
 using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Client.Api.DataTypes;

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Microsoft.OpenApi;
 using OrleansKv.Client.Api.Problems;
+using OrleansKv.Coordination;
 
 namespace OrleansKv.Client.Api.OpenApi;
 
@@ -278,7 +279,7 @@ internal static class DocumentSchemas
         schema.Properties["got"] = Whole("How many did.");
         schema.Properties["replicas"] = Array(Object(
             ("node", Text("The node.")),
-            ("status", Choice("What came of asking it.", Enum.GetValues<Coordination.ReplicaStatus>().Select(EnumText.Of))),
+            ("status", Choice("What came of asking it.", Enum.GetValues<ReplicaStatus>().Select(EnumText.Of))),
             ("detail", Nullable(Text("Why.")))));
         return schema;
     }

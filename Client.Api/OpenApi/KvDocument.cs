@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http.Extensions;
 using Microsoft.OpenApi;
+using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Problems;
 
 namespace OrleansKv.Client.Api.OpenApi;
@@ -146,7 +147,7 @@ internal sealed class OperationBuilder(OpenApiDocument document)
         if (kinds[0].Status == StatusCodes.Status503ServiceUnavailable)
             response.Headers = new Dictionary<string, IOpenApiHeader> { ["Retry-After"] = Header("Seconds to wait before another try.") };
         if (kinds.Contains(ProblemKind.KeyNotFound))
-            response.Headers = new Dictionary<string, IOpenApiHeader> { [Objects.HeaderNames.Context] = Header("Of the tombstone, where there is one.") };
+            response.Headers = new Dictionary<string, IOpenApiHeader> { [HeaderNames.Context] = Header("Of the tombstone, where there is one.") };
         return response;
     }
 

@@ -1,4 +1,5 @@
 using Microsoft.OpenApi;
+using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Listing;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Listing;
@@ -22,7 +23,7 @@ internal static class ResourcePaths
             ObjectPaths.Key(),
             [(200, operations.Json("Where the key lives.", "Location"))],
             ProblemKind.InvalidArgument, ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.Internal, ProblemKind.ClusterUnavailable, ProblemKind.DeadlineExceeded)))),
-        (Cluster.DrainEndpoints.Path, OperationBuilder.Path(
+        (DrainEndpoints.Path, OperationBuilder.Path(
             (HttpMethod.Post, Drain(operations, "drainNode", "Has a node leave its roles to the others, also after a restart.")),
             (HttpMethod.Delete, Drain(operations, "undrainNode", "Undoes a node's drain.")))),
         ("/health/startup", Health(operations, "getStartup", "Passes from the cluster's first answer on.", ProblemKind.Internal, ProblemKind.ClusterUnavailable)),

@@ -1,3 +1,5 @@
+using OrleansKv.Coordination;
+
 namespace OrleansKv.Client.Api.Problems;
 
 /// <summary>A kind of problem: its stable code, its status, and its title (RFC 9457, section 3.1).</summary>
@@ -55,7 +57,7 @@ internal sealed record ProblemKind(string Code, int Status, string Title)
     public string Type { get; } = "urn:orleanskv:problem:" + Code;
 
     /// <summary>The kind of a coordinator's error.</summary>
-    public static ProblemKind Of(Coordination.KvErrorCode code)
+    public static ProblemKind Of(KvErrorCode code)
     {
         var text = EnumText.Of(code);
         return All.FirstOrDefault(kind => kind.Code == text, Internal);

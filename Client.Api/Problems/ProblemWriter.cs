@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http.Features;
+using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Changes;
 using OrleansKv.Coordination;
 
@@ -47,7 +48,7 @@ internal sealed class ProblemWriter(ApiOptions options)
             WriteJson(json, context, kind, detail, error, addFields);
 
         var response = context.Response;
-        if (kind == ProblemKind.Overloaded && Access.DoorQueue.TicketOf(context) is { } ticket) ticket.IsRefused = true;
+        if (kind == ProblemKind.Overloaded && DoorQueue.TicketOf(context) is { } ticket) ticket.IsRefused = true;
         if (kind.Status == StatusCodes.Status503ServiceUnavailable)
             response.Headers.RetryAfter = _retryAfter;
         if (EventSourceRetry.Applies(context, kind)) return EventSourceRetry.SendAsync(context, body.WrittenSpan);

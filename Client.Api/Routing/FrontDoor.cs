@@ -2,11 +2,13 @@ using System.Diagnostics;
 using System.Globalization;
 using Microsoft.AspNetCore.Connections;
 using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
+using OrleansKv.Admission.Load;
 using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Problems;
-using OrleansKv.Telemetry;
+using OrleansKv.Primitives.Telemetry;
 
 namespace OrleansKv.Client.Api.Routing;
 

@@ -1,4 +1,4 @@
-using OrleansKv.Client.Api.Hosting;
+using OrleansKv.Client.Api.Hosting.Connections;
 using OrleansKv.Client.Api.Problems;
 
 namespace OrleansKv.Client.Api.Routing;

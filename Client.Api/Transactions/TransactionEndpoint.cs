@@ -1,7 +1,8 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Text.Json;
-using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
+using OrleansKv.Admission.Load;
 using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Client.Api.Objects;

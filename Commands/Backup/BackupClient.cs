@@ -3,13 +3,14 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
 using OrleansKv.Client;
 using OrleansKv.Client.Api.Backup;
+using OrleansKv.Commands.Data;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
-using OrleansKv.Silo.Data;
-using OrleansKv.Transfer;
-using OrleansKv.Versioning;
+using OrleansKv.Services.Backup;
+using OrleansKv.Services.Transfer;
 using static System.FormattableString;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>Calls the backup routes. A request that fails is repeated, at the next front door if there are several.</summary>
 /// <param name="doors">Front doors of one cluster.</param>

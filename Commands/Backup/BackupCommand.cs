@@ -1,9 +1,10 @@
 using System.Reflection;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Plans;
+using OrleansKv.Commands.Backup.Repositories;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Plans;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary><c>kv backup</c>: writes a running cluster to one stream or a repository, verifies those, or copies data directories.</summary>
 internal sealed class BackupCommand

@@ -3,14 +3,16 @@ using System.IO.Compression;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using OrleansKv.AntiEntropy;
-using OrleansKv.Backup;
 using OrleansKv.Catalog;
+using OrleansKv.Commands.Backup.Repositories;
+using OrleansKv.Commands.Data;
 using OrleansKv.Coordination;
+using OrleansKv.Primitives.Catalog;
 using OrleansKv.Replicas;
-using OrleansKv.Silo.Data;
-using OrleansKv.Transfer;
+using OrleansKv.Services.Backup;
+using OrleansKv.Services.Transfer;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>
 /// The format of a backup stream: a signature, then a header frame, frames of records, and a summary frame. Numbers are little-endian.

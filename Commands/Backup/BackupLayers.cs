@@ -2,11 +2,11 @@ using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using OrleansKv.AntiEntropy;
-using OrleansKv.Backup;
+using OrleansKv.Commands.Data;
 using OrleansKv.Replicas;
-using OrleansKv.Silo.Data;
+using OrleansKv.Services.Backup;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>A backup stream that can be read again and again, one reader at a time.</summary>
 /// <param name="Name">Stands for it in messages.</param>

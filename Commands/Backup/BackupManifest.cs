@@ -1,8 +1,9 @@
-using OrleansKv.Backup;
-using OrleansKv.Silo.Data;
+using OrleansKv.Commands.Data;
+using OrleansKv.Node;
+using OrleansKv.Services.Backup;
 using OrleansKv.Storage.Files;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>What a backup says of itself, in a file that is written last: without it, a backup is not whole.</summary>
 /// <param name="Format">The form of the backup.</param>

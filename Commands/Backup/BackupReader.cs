@@ -3,10 +3,10 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text.Json.Serialization.Metadata;
 using OrleansKv.AntiEntropy;
-using OrleansKv.Silo.Data;
-using OrleansKv.Versioning;
+using OrleansKv.Commands.Data;
+using OrleansKv.Primitives.Versioning;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>Reads a <see cref="BackupFile"/> without seeking. Damage of any kind is a <see cref="CommandException"/>.</summary>
 internal sealed class BackupReader

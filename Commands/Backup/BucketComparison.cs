@@ -1,13 +1,15 @@
 using System.Runtime.InteropServices;
 using OrleansKv.AntiEntropy;
-using OrleansKv.Backup;
-using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Primitives.Crdts;
+using OrleansKv.Primitives.Versioning;
+using OrleansKv.Services.Backup;
 using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 using OrleansKv.Versioning;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>What a key needs to be as in the backup.</summary>
 internal enum Remedy

@@ -1,13 +1,17 @@
 using System.Collections.Concurrent;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
-using OrleansKv.Catalog;
+using OrleansKv.Commands.Backup.Repositories;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Plans;
 using OrleansKv.Coordination;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Plans;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Primitives.Catalog;
+using OrleansKv.Services.Backup;
+using OrleansKv.Services.SetAside;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>Reads a running cluster page by page, and writes one backup stream.</summary>
 /// <param name="client">The cluster.</param>

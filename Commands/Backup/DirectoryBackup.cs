@@ -1,12 +1,12 @@
-using OrleansKv.Backup;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Plans;
-using OrleansKv.Silo.Store;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Plans;
+using OrleansKv.Commands.Store;
+using OrleansKv.Node.Stores;
+using OrleansKv.Services.Backup;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>Copies the log stores of the nodes of this machine, while they run or not.</summary>
 internal sealed class DirectoryBackup

@@ -1,14 +1,17 @@
 using System.Text.Json.Nodes;
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
-using OrleansKv.Backup;
 using OrleansKv.Client.Api.Buckets;
+using OrleansKv.Commands.Data;
 using OrleansKv.Coordination;
 using OrleansKv.Ring;
-using OrleansKv.Silo.Data;
+using OrleansKv.Services.Access;
+using OrleansKv.Services.Backup;
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Log;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>Backups of nodes' directories. A key comes once for each state that the copies have of it.</summary>
 internal sealed class DirectorySource(DirectoryInfo[] backups, RestoreSelection selection) : RestoreSource

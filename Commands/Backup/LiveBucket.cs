@@ -1,11 +1,11 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
-using OrleansKv.Catalog;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Coordination;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Primitives.Catalog;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>Reads one bucket of a running cluster as a backup would, and refuses a read that could lack acknowledged writes.</summary>
 internal sealed class LiveBucket

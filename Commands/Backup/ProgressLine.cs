@@ -1,4 +1,4 @@
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>Says how far something is: on a terminal in one line that changes, elsewhere in a line each minute.</summary>
 internal sealed class ProgressLine(TextWriter output, bool isTerminal, TimeProvider? time = null)

@@ -1,7 +1,8 @@
 using OrleansKv.AntiEntropy;
-using OrleansKv.Backup;
+using OrleansKv.Node;
+using OrleansKv.Storage.Log;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>Where a record is in a <see cref="RecordSpool"/>. The default stands for none.</summary>
 internal readonly record struct SpoolPlace(long Offset, int Length);

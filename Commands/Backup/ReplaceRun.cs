@@ -1,12 +1,15 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Primitives.Crdts;
+using OrleansKv.Primitives.Versioning;
+using OrleansKv.Services.Backup;
+using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>One <c>kv restore --replace</c>: a comparison that changes nothing, and then new writes of the keys that differ.</summary>
 internal sealed class ReplaceRun(

@@ -4,9 +4,9 @@ using OrleansKv.Backup;
 using OrleansKv.Catalog;
 using OrleansKv.Client;
 using OrleansKv.Client.Api.Backup;
-using OrleansKv.Silo.Data;
+using OrleansKv.Commands.Data;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>Sends the requests of a restore, no faster than the cluster takes them.</summary>
 /// <remarks><paramref name="failed"/> hears why a request is sent again.</remarks>

@@ -1,10 +1,11 @@
 using Microsoft.Win32.SafeHandles;
-using OrleansKv.Backup;
-using OrleansKv.Coordination;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Backup.Repositories;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Primitives.Rules;
+using OrleansKv.Services.Backup;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary><c>kv restore</c>: its command line, its input, and its question.</summary>
 internal static class RestoreCommand

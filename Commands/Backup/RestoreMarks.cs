@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
-using OrleansKv.Backup;
+using OrleansKv.Services.Backup;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>
 /// What tells a rerun from a new merge. Before its first write, a restore leaves marks in the cluster's catalog: hashes of the backup's

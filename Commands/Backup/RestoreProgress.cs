@@ -1,6 +1,6 @@
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>Shows how far a restore is, and what it waits for when it stands still. Safe for concurrent use.</summary>
 internal sealed class RestoreProgress : IAsyncDisposable

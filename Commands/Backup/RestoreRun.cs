@@ -1,14 +1,18 @@
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Plans;
 using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Plans;
+using OrleansKv.Primitives.Crdts;
+using OrleansKv.Primitives.Versioning;
+using OrleansKv.Services.Access;
+using OrleansKv.Services.Backup;
+using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>One restore: the checks that change nothing, and then bucket properties, keys and access keys, in this order.</summary>
 internal sealed class RestoreRun(RestoreSource source, RestoreSelection selection, RestoreClient client, RestoreProgress progress)

@@ -2,11 +2,13 @@ using System.Runtime.CompilerServices;
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
-using OrleansKv.Catalog;
+using OrleansKv.Commands.Data;
 using OrleansKv.Coordination;
-using OrleansKv.Silo.Data;
+using OrleansKv.Node;
+using OrleansKv.Services.Backup;
+using OrleansKv.Services.SetAside;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup;
 
 /// <summary>Decodes some records of a backup. Safe on any thread.</summary>
 internal delegate IEnumerable<KeyVersions> RecordPiece();

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using OrleansKv.Storage.Files;
 
-namespace OrleansKv.Silo.Certificates;
+namespace OrleansKv.Commands.Certificates;
 
 /// <summary>
 /// A directory with an authority, and a directory in it for each process, with the three files that it needs. They have the names that

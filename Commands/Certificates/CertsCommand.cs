@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
-using OrleansKv.Silo.Data;
+using OrleansKv.Commands.Data;
 
-namespace OrleansKv.Silo.Certificates;
+namespace OrleansKv.Commands.Certificates;
 
 /// <summary><c>kv certs</c>: an authority and a certificate for each node, for trials and small clusters.</summary>
 internal static partial class CertsCommand

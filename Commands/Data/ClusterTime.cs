@@ -1,6 +1,6 @@
 using OrleansKv.Client.Api.Import;
 
-namespace OrleansKv.Silo.Data;
+namespace OrleansKv.Commands.Data;
 
 /// <summary>The cluster's time, which goes on by this machine's clock. Until a cluster has told it, it is this machine's.</summary>
 internal sealed class ClusterTime

@@ -1,4 +1,4 @@
-namespace OrleansKv.Silo.Data;
+namespace OrleansKv.Commands.Data;
 
 /// <summary>Ends a command; the message says why, and what to do next.</summary>
 internal sealed class CommandException(string message, int exitCode = ExitCode.Failed) : Exception(message)

@@ -1,18 +1,18 @@
 using System.Security.Authentication;
 using OrleansKv.Client;
-using OrleansKv.Silo.Data.Access;
-using OrleansKv.Silo.Data.Buckets;
-using OrleansKv.Silo.Data.Changes;
-using OrleansKv.Silo.Data.Export;
-using OrleansKv.Silo.Data.Import;
-using OrleansKv.Silo.Data.Locks;
-using OrleansKv.Silo.Data.Objects;
-using OrleansKv.Silo.Data.Replication;
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Data.Status;
-using OrleansKv.Silo.Plans;
+using OrleansKv.Commands.Data.Access;
+using OrleansKv.Commands.Data.Buckets;
+using OrleansKv.Commands.Data.Changes;
+using OrleansKv.Commands.Data.Export;
+using OrleansKv.Commands.Data.Import;
+using OrleansKv.Commands.Data.Locks;
+using OrleansKv.Commands.Data.Objects;
+using OrleansKv.Commands.Data.Replication;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Data.Status;
+using OrleansKv.Commands.Plans;
 
-namespace OrleansKv.Silo.Data;
+namespace OrleansKv.Commands.Data;
 
 /// <summary>What the data commands have in common: the cluster, and how a failure is told.</summary>
 internal static class DataCommand

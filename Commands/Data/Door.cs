@@ -3,7 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 using OrleansKv.Client;
 using OrleansKv.Security;
 
-namespace OrleansKv.Silo.Data;
+namespace OrleansKv.Commands.Data;
 
 /// <summary>A front door that a command talks to.</summary>
 /// <param name="Url">Its address.</param>

@@ -1,8 +1,8 @@
+using OrleansKv.Commands.Data.Access;
 using OrleansKv.Security;
-using OrleansKv.Silo.Data.Access;
 using static OrleansKv.Client.Api.Health.HealthCommand;
 
-namespace OrleansKv.Silo.Data;
+namespace OrleansKv.Commands.Data;
 
 /// <summary>
 /// The options with which each command names a front door, the authority that it trusts, the access key and a proxy. Some look for it on

@@ -1,9 +1,10 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Membership;
 
-namespace OrleansKv.Silo.Data;
+namespace OrleansKv.Commands.Data;
 
 /// <summary>A front door's certificate has expired. .NET's own refusal says neither whose it is, nor since when.</summary>
 internal sealed class ExpiredCertificateException(string owner, NodeTrouble trouble)
@@ -27,7 +28,7 @@ internal sealed class ExpiredCertificateException(string owner, NodeTrouble trou
             if (errors == SslPolicyErrors.None) return check?.Invoke(sender, shown, chain, errors) ?? true;
             if (shown is X509Certificate2 own && EndOf(own, chain) is var end && end < DateTimeOffset.UtcNow)
             {
-                var name = Screen.TerminalText.OneLine(own.GetNameInfo(X509NameType.SimpleName, forIssuer: false));
+                var name = TerminalText.OneLine(own.GetNameInfo(X509NameType.SimpleName, forIssuer: false));
                 throw new ExpiredCertificateException(name, NodeTrouble.OfCertificate(IShownCertificate.Https, end));
             }
 

@@ -1,6 +1,6 @@
 using OrleansKv.Client;
 
-namespace OrleansKv.Silo.Data;
+namespace OrleansKv.Commands.Data;
 
 /// <summary>Tries again while a cluster lacks nodes or limits the rate of requests.</summary>
 internal static class Patience

@@ -1,7 +1,7 @@
 using System.Text.Json.Serialization.Metadata;
-using OrleansKv.Silo.Data;
+using OrleansKv.Commands.Data;
 
-namespace OrleansKv.Silo.Kubernetes;
+namespace OrleansKv.Commands.Kubernetes;
 
 /// <summary>The few calls that a pod makes to the API of Kubernetes.</summary>
 /// <param name="http">Has the address of the API, and the token of the pod's service account.</param>

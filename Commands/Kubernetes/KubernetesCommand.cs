@@ -1,8 +1,8 @@
-using OrleansKv.Ring;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Plans;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Plans;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Silo.Kubernetes;
+namespace OrleansKv.Commands.Kubernetes;
 
 /// <summary><c>kubernetes</c>: what the pods of the Helm chart run before a node starts or stops, and before a shrink.</summary>
 internal static class KubernetesCommand

@@ -1,9 +1,9 @@
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Data.Status;
-using OrleansKv.Silo.Plans;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Data.Status;
+using OrleansKv.Commands.Plans;
 
-namespace OrleansKv.Silo.Kubernetes;
+namespace OrleansKv.Commands.Kubernetes;
 
 /// <summary>
 /// The preStop hook of a node's pod. A StatefulSet that starts its pods in parallel deletes one for an update even while another is down,

@@ -1,7 +1,7 @@
 using OrleansKv.Coordination;
 using static System.FormattableString;
 
-namespace OrleansKv.Silo.Plans;
+namespace OrleansKv.Commands.Plans;
 
 /// <summary>The warning about buckets whose N is below the cluster's default.</summary>
 internal static class FewerCopiesText

@@ -1,8 +1,9 @@
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Status;
+using OrleansKv.Coordination;
 using OrleansKv.Ring;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Status;
 
-namespace OrleansKv.Silo.Plans;
+namespace OrleansKv.Commands.Plans;
 
 /// <summary>Talks to the API about plans. A refusal is a <see cref="CommandException"/>.</summary>
 internal sealed class PlanClient(HttpClient http)
@@ -77,7 +78,7 @@ internal sealed record Plan(
     public double LongestSeconds { get; init; }
 
     /// <summary>The buckets whose N is below the default; null if there are none.</summary>
-    public ImmutableArray<Coordination.BucketCopies>? FewerCopies { get; init; }
+    public ImmutableArray<BucketCopies>? FewerCopies { get; init; }
 
     /// <summary>What it may lose while it is staged; null for nothing.</summary>
     public PlanRisk? Risk { get; init; }

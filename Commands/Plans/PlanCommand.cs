@@ -1,8 +1,8 @@
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Data.Status;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Data.Status;
 
-namespace OrleansKv.Silo.Plans;
+namespace OrleansKv.Commands.Plans;
 
 /// <summary><c>plan</c>, which the tool has as <c>kv node</c>: makes, shows, commits and cancels plans of changes of the ring, over the cluster's API.</summary>
 internal static class PlanCommand

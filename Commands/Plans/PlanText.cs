@@ -1,6 +1,6 @@
 using static System.FormattableString;
 
-namespace OrleansKv.Silo.Plans;
+namespace OrleansKv.Commands.Plans;
 
 /// <summary>Plans for people at a terminal.</summary>
 internal static class PlanText

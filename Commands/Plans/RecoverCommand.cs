@@ -1,10 +1,10 @@
 using OrleansKv.Client.Api;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Ring;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Screen;
-using static OrleansKv.Silo.Plans.RiskText;
+using static OrleansKv.Commands.Plans.RiskText;
 
-namespace OrleansKv.Silo.Plans;
+namespace OrleansKv.Commands.Plans;
 
 /// <summary><c>kv recover</c>: goes on with the survivors when a majority is gone for good.</summary>
 internal static class RecoverCommand

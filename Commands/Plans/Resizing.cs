@@ -1,8 +1,8 @@
-using OrleansKv.Ring;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Status;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Status;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Silo.Plans;
+namespace OrleansKv.Commands.Plans;
 
 /// <summary>Chooses the nodes that leave or join when a cluster's size is given as a number. Pure.</summary>
 internal static class Resizing

@@ -1,7 +1,7 @@
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Ring;
-using OrleansKv.Silo.Data.Screen;
 
-namespace OrleansKv.Silo.Plans;
+namespace OrleansKv.Commands.Plans;
 
 /// <summary>What giving up dead nodes may lose, for people at a terminal.</summary>
 internal static class RiskText

@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using System.Runtime.InteropServices;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Commands.Processes;
 
 /// <summary>Starts, awaits and stops other programs.</summary>
 internal static class Programs

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Hosting;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Commands.Processes;
 
 /// <summary>Restarts the nodes of <c>kv up</c> and the processes of <c>kv cluster</c> that end by themselves.</summary>
 /// <param name="longestDelay">The delay begins at a second, and doubles with each failure in a row up to this.</param>

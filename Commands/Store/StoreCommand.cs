@@ -1,11 +1,11 @@
-using OrleansKv.Backup;
-using OrleansKv.Silo.Backup;
+using OrleansKv.Commands.Backup;
+using OrleansKv.Services.Backup;
 using OrleansKv.Storage.Files;
-using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 using OrleansKv.Storage.Log;
 using static System.FormattableString;
 
-namespace OrleansKv.Silo.Store;
+namespace OrleansKv.Commands.Store;
 
 /// <summary><c>kv store</c>: looks into log stores that no process runs on.</summary>
 internal static class StoreCommand

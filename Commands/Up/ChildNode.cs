@@ -1,10 +1,12 @@
 using System.Runtime.InteropServices;
+using OrleansKv.Commands.Processes;
 using OrleansKv.Hosting;
-using OrleansKv.Ring;
-using OrleansKv.Silo.Seeds;
-using OrleansKv.Silo.Serve;
+using OrleansKv.Node.Seeds;
+using OrleansKv.Node.Serve;
+using OrleansKv.Node.Stores;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Commands.Up;
 
 /// <summary>A node as a process of its own: this program's <c>serve</c>. It ends when this process ends, however that comes about.</summary>
 internal sealed class ChildNode : IRunningNode

@@ -1,6 +1,6 @@
-using OrleansKv.Reminders;
+using OrleansKv.Topology;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Commands.Up;
 
 /// <summary>
 /// A clock whose slow timers fire together, twice a second. An idle process spends more on waking up than on the work of its timers, and

@@ -6,7 +6,7 @@ using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Transactions;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Commands.Up;
 
 /// <summary>
 /// The coordinators of the nodes in this process. A request goes to the node of its key's first home replica. When that is killed, another

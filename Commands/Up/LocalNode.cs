@@ -2,19 +2,20 @@ using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Orleans.Configuration;
-using OrleansKv.Client.Api.Hosting;
+using OrleansKv.Admission.Queue;
+using OrleansKv.Client.Api.Hosting.Connections;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Hosting;
-using OrleansKv.Pacing;
-using OrleansKv.Redis;
-using OrleansKv.Ring;
-using OrleansKv.Silo.Nodes;
-using OrleansKv.Silo.Seeds;
+using OrleansKv.Node.Hosting;
+using OrleansKv.Node.Seeds;
+using OrleansKv.Node.Stores;
+using OrleansKv.Primitives.Pacing;
+using OrleansKv.Redis.Listener.Hosting;
 using OrleansKv.Storage.Files;
-using OrleansKv.Traffic;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Commands.Up;
 
 /// <summary>A node in this process. It can be killed alone: it is cut off from everything that others could see of its end, and then thrown away.</summary>
 internal sealed class LocalNode : IRunningNode

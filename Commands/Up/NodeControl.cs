@@ -2,9 +2,11 @@ using OrleansKv.Access;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Client.Api.Routing;
+using OrleansKv.Commands.Processes;
 using OrleansKv.Membership;
+using OrleansKv.Node.Hosting;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Commands.Up;
 
 /// <summary>
 /// Kills and restarts nodes of a cluster that runs in one process, starts further ones, and makes other faults where it was started with them, so that a person or a script can see

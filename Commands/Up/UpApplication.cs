@@ -1,16 +1,21 @@
 using Microsoft.AspNetCore.Connections;
 using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Client.Api.Export;
 using OrleansKv.Client.Api.Hosting;
+using OrleansKv.Client.Api.Hosting.Connections;
+using OrleansKv.Commands.Processes;
 using OrleansKv.Coordination;
 using OrleansKv.Hosting;
+using OrleansKv.Node.Hosting;
+using OrleansKv.Node.Stores;
 using OrleansKv.Security;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Commands.Up;
 
 /// <summary>A cluster and its front door, running.</summary>
 internal sealed class UpApplication(UpCluster cluster, WebApplication frontDoor, string store) : IAsyncDisposable

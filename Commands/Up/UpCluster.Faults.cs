@@ -1,4 +1,4 @@
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Commands.Up;
 
 /// <summary>
 /// Faults beside kills. Client requests enter through all nodes in turn, as a load balancer would spread them: it sends none to a node that is paused or cut off,

@@ -1,7 +1,9 @@
+using OrleansKv.Node.Serve;
+using OrleansKv.Node.Stores;
 using OrleansKv.Ring;
-using OrleansKv.Silo.Serve;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Commands.Up;
 
 /// <summary>Nodes that come later, and those that were removed.</summary>
 internal sealed partial class UpCluster

@@ -2,16 +2,21 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using Orleans.Configuration;
 using Orleans.Messaging;
+using OrleansKv.Admission.Queue;
+using OrleansKv.Commands.Processes;
 using OrleansKv.Configuration;
 using OrleansKv.Hosting;
-using OrleansKv.Pacing;
+using OrleansKv.Node.Hosting;
+using OrleansKv.Node.Seeds;
+using OrleansKv.Node.Stores;
+using OrleansKv.Primitives.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Seeds;
-using OrleansKv.Silo.Seeds;
-using OrleansKv.Traffic;
+using OrleansKv.Services.Traffic;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Commands.Up;
 
 /// <summary>Several nodes on this machine, which can be killed and started again one by one. They are all in this process, or each in one of its own, so that it can be paused and cut off.</summary>
 internal sealed partial class UpCluster : IAsyncDisposable

@@ -1,8 +1,10 @@
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Export;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Node.Hosting;
+using OrleansKv.Node.Stores;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Commands.Up;
 
 /// <summary><c>kv up</c>: a whole cluster and its front door in this process.</summary>
 internal static class UpCommand

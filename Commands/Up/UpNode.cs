@@ -1,8 +1,9 @@
 using System.Net.Sockets;
 using Orleans.Messaging;
 using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Commands.Up;
 
 /// <summary>A node of <c>kv up</c>, running or not.</summary>
 /// <remarks><paramref name="joining"/>: what it is configured with when the cluster did not begin with it.</remarks>

@@ -1,11 +1,13 @@
-using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
+using OrleansKv.Admission.Load;
 using OrleansKv.Client.Api;
 using OrleansKv.Coordination;
-using OrleansKv.Redis;
+using OrleansKv.Node.Hosting;
+using OrleansKv.Node.Stores;
+using OrleansKv.Redis.Listener;
 using OrleansKv.Security;
-using OrleansKv.Silo.Nodes;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Commands.Up;
 
 /// <summary>The Redis listener of a node of <c>kv up</c>.</summary>
 /// <param name="Options">Its settings.</param>

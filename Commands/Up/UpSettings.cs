@@ -2,12 +2,14 @@ using OrleansKv.Access;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Hosting;
-using OrleansKv.Redis;
-using OrleansKv.Silo.Nodes;
-using OrleansKv.Silo.Serve;
+using OrleansKv.Node;
+using OrleansKv.Node.Hosting;
+using OrleansKv.Node.Serve;
+using OrleansKv.Node.Stores;
+using OrleansKv.Redis.Listener;
 using OrleansKv.Storage.Files;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Commands.Up;
 
 /// <summary>What <c>kv up</c> was asked for.</summary>
 /// <remarks><paramref name="Port"/>: the front door's port on loopback; 0 takes any free one.</remarks>

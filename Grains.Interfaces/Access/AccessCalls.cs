@@ -1,4 +1,3 @@
-using OrleansKv.Coordination;
 using OrleansKv.Time;
 
 namespace OrleansKv.Access;

@@ -1,5 +1,4 @@
 using OrleansKv.Access;
-using OrleansKv.Ring;
 using OrleansKv.Transfer;
 
 namespace OrleansKv.AntiEntropy;

@@ -1,7 +1,5 @@
 using OrleansKv.Access;
-using OrleansKv.AntiEntropy;
 using OrleansKv.Handoff;
-using OrleansKv.Replicas;
 
 namespace OrleansKv.Transfer;
 

@@ -1,6 +1,4 @@
-using OrleansKv.Replicas;
 using OrleansKv.Transfer;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.AntiEntropy;
 

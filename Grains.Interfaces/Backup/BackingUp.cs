@@ -1,8 +1,4 @@
 using OrleansKv.Access;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
 
 namespace OrleansKv.Backup;
 

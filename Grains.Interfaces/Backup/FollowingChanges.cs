@@ -1,6 +1,4 @@
 using System.Text.Json.Serialization;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
 
 namespace OrleansKv.Backup;
 

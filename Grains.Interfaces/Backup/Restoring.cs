@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text.Json.Serialization;
 using OrleansKv.Access;
-using OrleansKv.Coordination;
 
 namespace OrleansKv.Backup;
 

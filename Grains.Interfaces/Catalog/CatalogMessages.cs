@@ -1,6 +1,4 @@
 using OrleansKv.Identity;
-using OrleansKv.Membership;
-using OrleansKv.Ring;
 
 namespace OrleansKv.Catalog;
 

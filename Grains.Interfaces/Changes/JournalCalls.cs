@@ -1,6 +1,3 @@
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-
 namespace OrleansKv.Changes;
 
 /// <summary>A node's change journals, as other nodes read them. Key: the node's name; pinned to it.</summary>

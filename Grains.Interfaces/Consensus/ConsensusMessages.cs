@@ -1,9 +1,6 @@
-using OrleansKv.AntiEntropy;
 using OrleansKv.Redis;
-using OrleansKv.Replicas;
 using OrleansKv.Replication;
 using OrleansKv.Transactions;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Consensus;
 

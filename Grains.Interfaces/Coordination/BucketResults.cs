@@ -1,5 +1,3 @@
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Coordination;
 
 /// <summary>The answer to a read or a change of a bucket's properties.</summary>

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using OrleansKv.Access;
-using OrleansKv.Replicas;
 
 namespace OrleansKv.Coordination;
 

@@ -1,7 +1,5 @@
 using System.Runtime.InteropServices;
 using OrleansKv.Access;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
 
@@ -28,7 +26,7 @@ public interface ICoordinatorGrain : IGrainWithIntegerKey
 
     /// <summary>
     /// Writes a tombstone to W replicas; the rest finish in the background. A value of a <see cref="BucketProperties.Type"/> is removed as
-    /// by <see cref="DataTypes.IDataGrain.DeleteAsync"/>; a context or a condition is refused there.
+    /// by <see cref="IDataGrain.DeleteAsync"/>; a context or a condition is refused there.
     /// </summary>
     [Alias("Delete"), AllowClients(AccessNeed.Delete)]
     ValueTask<PutResult> DeleteAsync(DeleteRequest request, CancellationToken cancellationToken);

@@ -1,6 +1,4 @@
 using OrleansKv.Access;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
 
 namespace OrleansKv.DataTypes;
 

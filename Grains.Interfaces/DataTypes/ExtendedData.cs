@@ -1,5 +1,4 @@
 using OrleansKv.Access;
-using OrleansKv.Coordination;
 
 namespace OrleansKv.DataTypes;
 

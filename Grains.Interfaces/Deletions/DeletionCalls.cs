@@ -1,5 +1,3 @@
-using OrleansKv.Membership;
-
 namespace OrleansKv.Deletions;
 
 /// <summary>Sends calls about deletions.</summary>

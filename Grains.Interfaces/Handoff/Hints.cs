@@ -1,6 +1,3 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Replicas;
-
 namespace OrleansKv.Handoff;
 
 /// <summary>What a node keeps for another one.</summary>

@@ -1,10 +1,6 @@
 using System.Runtime.InteropServices;
 using OrleansKv.Access;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
 using OrleansKv.Deletions;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Listing;
 

@@ -1,4 +1,4 @@
-using OrleansKv.Replicas;
+using OrleansKv.Traffic;
 
 namespace OrleansKv.Membership;
 
@@ -66,7 +66,7 @@ internal readonly record struct Vitals(
     public TimeSpan Backlog { get; init; }
 
     [Id(5)]
-    public Traffic.FlowNews Flows { get; init; }
+    public FlowNews Flows { get; init; }
 }
 
 /// <summary>Why a node is sick.</summary>

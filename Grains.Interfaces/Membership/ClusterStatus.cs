@@ -1,10 +1,8 @@
 using OrleansKv.Access;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
 using OrleansKv.Handoff;
 using OrleansKv.Reaping;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Scrub;
+using OrleansKv.Traffic;
 
 namespace OrleansKv.Membership;
 
@@ -201,15 +199,15 @@ public sealed record NodeReport(
 
     /// <summary>How its scrubs stand.</summary>
     [Id(12)]
-    internal Scrub.ScrubStatus? Scrub { get; init; }
+    internal ScrubStatus? Scrub { get; init; }
 
     /// <summary>The Redis commands that it has refused; null if there are none.</summary>
     [Id(13)]
-    internal ImmutableArray<Traffic.RefusedCommand>? RefusedCommands { get; init; }
+    internal ImmutableArray<RefusedCommand>? RefusedCommands { get; init; }
 
     /// <summary>What it has lately refused or ended for lack of room; null if nothing.</summary>
     [Id(14)]
-    internal Traffic.OverloadReport? Overload { get; init; }
+    internal OverloadReport? Overload { get; init; }
 
     /// <summary>What it lacks room for; null if nothing.</summary>
     [Id(20)]

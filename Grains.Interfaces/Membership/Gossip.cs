@@ -1,5 +1,4 @@
 using Orleans.Concurrency;
-using OrleansKv.Ring;
 using OrleansKv.Time;
 
 namespace OrleansKv.Membership;

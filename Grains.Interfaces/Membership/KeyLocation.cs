@@ -1,6 +1,3 @@
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-
 namespace OrleansKv.Membership;
 
 /// <summary>Where a key lives and what each replica holds.</summary>

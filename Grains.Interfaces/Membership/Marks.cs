@@ -1,3 +1,5 @@
+using OrleansKv.Reaping;
+
 namespace OrleansKv.Membership;
 
 /// <summary>How far a node's store had come. A node shows a mark only when it is durable, so no crash takes one back.</summary>
@@ -26,5 +28,5 @@ internal sealed record MarkNote(
 {
     /// <summary>The latest horizon that the sender knows; null before the first.</summary>
     [Id(4)]
-    public Reaping.ReapHorizon? Horizon { get; init; }
+    public ReapHorizon? Horizon { get; init; }
 }

@@ -1,5 +1,3 @@
-using OrleansKv.AntiEntropy;
-
 namespace OrleansKv.Reaping;
 
 /// <summary>How far reaping may have come. Every node of the ring stored its number before anything was removed under it.</summary>

@@ -1,6 +1,3 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Replicas;
-
 namespace OrleansKv.Reaping;
 
 /// <summary>What a range's first home replica asks of the others while it reaps. Key: see <see cref="KeyRangeId"/>.</summary>

@@ -1,5 +1,3 @@
-using OrleansKv.Replicas;
-
 namespace OrleansKv.Redis;
 
 /// <summary>Carries pub/sub commands to the Redis listeners of all nodes, at most once. A singleton of the silo.</summary>

@@ -1,6 +1,4 @@
 using System.Runtime.InteropServices;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
 
 namespace OrleansKv.Redis;
 

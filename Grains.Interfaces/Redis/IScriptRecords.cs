@@ -1,5 +1,3 @@
-using OrleansKv.Coordination;
-
 namespace OrleansKv.Redis;
 
 /// <summary>Linearizable records that no client can name, for Lua scripts. A singleton of the silo. Every failure is a result.</summary>

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using OrleansKv.Access;
-using OrleansKv.Coordination;
 
 namespace OrleansKv.Redis;
 

@@ -1,5 +1,3 @@
-using OrleansKv.Coordination;
-
 namespace OrleansKv.Redis;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using OrleansKv.Replicas;
-
 namespace OrleansKv.Redis;
 
 /// <summary>Asks a node for its keys of a linearizable bucket, in consecutive key ranges.</summary>

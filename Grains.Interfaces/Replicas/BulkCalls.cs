@@ -1,5 +1,3 @@
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Replicas;
 
 /// <summary>A node's part in one round of a bulk write. The reply has an answer for each item, in their order.</summary>

@@ -1,6 +1,4 @@
 using Orleans.Concurrency;
-using OrleansKv.Membership;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 
@@ -13,7 +11,7 @@ internal interface ILinkGrain : IGrainWithStringKey
 {
     /// <summary>One way: each reply returns in a later batch, so that a slow key delays no other.</summary>
     [Alias("Deliver"), OneWay]
-    ValueTask DeliverAsync(LinkBatch batch);
+    ValueTask DeliverAsync(EnvelopeBatch batch);
 
     /// <summary>The same in the usual form. Only a message that is larger than a batch travels unpacked.</summary>
     [Alias("DeliverPacked"), OneWay]
@@ -38,14 +36,14 @@ internal readonly record struct LinkSender([property: Id(0)] string Node, [prope
 
 /// <summary>All that one node had ready for another.</summary>
 [GenerateSerializer, Immutable, Alias("kv.LinkBatch")]
-internal sealed record LinkBatch([property: Id(0)] LinkSender From, [property: Id(1)] ImmutableArray<Envelope> Messages);
+internal sealed record EnvelopeBatch([property: Id(0)] LinkSender From, [property: Id(1)] ImmutableArray<Envelope> Messages);
 
 /// <summary>
 /// A batch that travels as one run of bytes. Orleans' generated codecs take a header, a type and a reference for each small object, and
 /// the JIT needs seconds to optimize their large methods. The format has no field ids, so a change needs a new feature level.
 /// </summary>
 [Immutable, Alias("kv.PackedBatch")]
-internal sealed record PackedBatch(LinkBatch Batch);
+internal sealed record PackedBatch(EnvelopeBatch Batch);
 
 /// <summary>A call, or a reply to the call with the same id.</summary>
 [GenerateSerializer, Immutable, Alias("kv.Envelope")]

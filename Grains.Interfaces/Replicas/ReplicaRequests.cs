@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using OrleansKv.Deletions;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 

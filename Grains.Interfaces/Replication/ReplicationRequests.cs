@@ -1,6 +1,5 @@
 using OrleansKv.Access;
 using OrleansKv.Backup;
-using OrleansKv.Coordination;
 
 namespace OrleansKv.Replication;
 

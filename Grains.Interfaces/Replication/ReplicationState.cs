@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
 using OrleansKv.Access;
-using OrleansKv.Replicas;
 
 namespace OrleansKv.Replication;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using OrleansKv.Catalog;
+using OrleansKv.Access;
 
 namespace OrleansKv.Ring;
 
@@ -166,7 +166,7 @@ internal sealed record NodeIntroduction(
 
     /// <summary>Null from release 8847e8fb, and while the node's store does not take its secret.</summary>
     [Id(20)]
-    internal Access.NodeCredentials? Credentials { get; init; }
+    internal NodeCredentials? Credentials { get; init; }
 
     /// <summary>A node with a catalog gives its feature level as the format. A release below that level does not start beside it.</summary>
     internal bool HasCatalog => StoreFormat is >= FeatureLevel.Catalog and <= FeatureLevel.Latest;

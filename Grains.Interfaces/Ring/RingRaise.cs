@@ -1,5 +1,3 @@
-using OrleansKv.Coordination;
-
 namespace OrleansKv.Ring;
 
 /// <summary>The buckets whose N rises together. The names of the properties are stored.</summary>

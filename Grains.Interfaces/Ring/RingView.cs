@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using OrleansKv.Membership;
 
 namespace OrleansKv.Ring;
 

@@ -10,7 +10,6 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Orleans.Configuration;
 using Orleans.Connections.Security;
 using OrleansKv.Logging;
-using OrleansKv.Membership;
 
 namespace OrleansKv.Security;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Security.Cryptography;
 using OrleansKv.Logging;
-using OrleansKv.Membership;
 
 namespace OrleansKv.Security;
 

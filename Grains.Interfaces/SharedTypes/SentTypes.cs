@@ -1,8 +1,3 @@
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
-
 namespace OrleansKv.SharedTypes;
 
 /// <summary>Makes the types of OrleansKv.Abstractions what is sent of them, for which Orleans generates serializers, and back.</summary>

@@ -6,7 +6,6 @@ using Orleans.Serialization.Cloning;
 using Orleans.Serialization.Codecs;
 using Orleans.Serialization.Configuration;
 using Orleans.Serialization.WireProtocol;
-using OrleansKv.Replicas;
 using OrleansKv.SharedTypes;
 
 [assembly: TypeManifestProvider(typeof(SharedTypesManifest))]

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using OrleansKv.Consensus;
 
 namespace OrleansKv.Transactions;
 

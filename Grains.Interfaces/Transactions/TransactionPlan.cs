@@ -1,7 +1,3 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-
 namespace OrleansKv.Transactions;
 
 /// <summary>Runs transactions for callers on the node, which have checked the rights. Safe on any thread.</summary>

@@ -1,8 +1,5 @@
 using System.Runtime.InteropServices;
 using OrleansKv.Access;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Transactions;
 

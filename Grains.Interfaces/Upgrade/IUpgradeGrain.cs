@@ -1,5 +1,3 @@
-using OrleansKv.Catalog;
-
 namespace OrleansKv.Upgrade;
 
 /// <summary>Hands the metadata of feature level 1 to the catalog. Key: the node's name; pinned to it.</summary>

@@ -1,5 +1,3 @@
-using OrleansKv.Replicas;
-
 namespace OrleansKv.Usage;
 
 /// <summary>A node's side of eviction. Key: the node's name; pinned to it.</summary>
@@ -41,5 +39,5 @@ internal interface IEvictionFigures
     /// <summary>The live keys that this node has evicted since its start.</summary>
     long EvictedKeys { get; }
 
-    Coordination.BucketProperties PropertiesOf(string bucket);
+    BucketProperties PropertiesOf(string bucket);
 }

@@ -1,7 +1,4 @@
 using OrleansKv.Access;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
 
 namespace OrleansKv.Usage;
 

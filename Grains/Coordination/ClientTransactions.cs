@@ -1,7 +1,5 @@
-using OrleansKv.Catalog;
-using OrleansKv.Consensus;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Transactions;
 using OrleansKv.Transactions;
 
 namespace OrleansKv.Coordination;

@@ -1,8 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
-using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
-using OrleansKv.Usage;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Bulk;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Usage;
+using OrleansKv.Coordination.Writes;
 
 namespace OrleansKv.Coordination;
 

@@ -1,7 +1,6 @@
-using OrleansKv.Consensus;
 using OrleansKv.Redis;
-using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
+using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Commands.Table;
 
 namespace OrleansKv.Coordination;
 

@@ -1,4 +1,4 @@
-using OrleansKv.DataTypes;
+using OrleansKv.Coordination.Quorums;
 
 namespace OrleansKv.Coordination;
 

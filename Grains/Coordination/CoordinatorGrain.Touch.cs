@@ -1,6 +1,5 @@
-using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Writes;
 
 namespace OrleansKv.Coordination;
 

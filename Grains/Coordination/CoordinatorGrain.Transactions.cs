@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using OrleansKv.Telemetry;
 using OrleansKv.Transactions;
 
 namespace OrleansKv.Coordination;

@@ -1,14 +1,15 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
-using OrleansKv.Access.Clients;
-using OrleansKv.Configuration;
-using OrleansKv.Consensus;
-using OrleansKv.DataTypes;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.DataTypes;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Writes;
 using OrleansKv.Pinning;
-using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
 

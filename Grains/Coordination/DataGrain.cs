@@ -1,12 +1,10 @@
-using OrleansKv.Access.Clients;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.DataTypes;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Usage;
 using OrleansKv.Pinning;
-using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
-using OrleansKv.Usage;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Coordination;
 
 /// <summary>Runs requests for values that merge by themselves, as <see cref="CoordinatorGrain"/> does all others.</summary>
 internal sealed class DataGrain(Peers peers, RequestRunner runner, LinearizableRequests linearizable, DataValues values, PartReads parts)

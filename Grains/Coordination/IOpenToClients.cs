@@ -1,6 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 
-namespace OrleansKv.Access.Clients;
+namespace OrleansKv.Coordination;
 
 /// <summary>Checks a call of such a grain, and makes it if it is allowed.</summary>
 internal delegate Task ClientCallFilter(IIncomingGrainCallContext context);

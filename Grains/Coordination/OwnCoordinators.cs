@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using OrleansKv.Access;
+using OrleansKv.Coordination.Transactions;
 using OrleansKv.Redis;
-using OrleansKv.Replicas;
 using OrleansKv.Transactions;
 
 namespace OrleansKv.Coordination;

@@ -1,11 +1,10 @@
-using OrleansKv.Catalog;
-using OrleansKv.Configuration;
-using OrleansKv.Pacing;
-using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
-using OrleansKv.Time;
-using OrleansKv.Traffic;
-using OrleansKv.Usage;
+using OrleansKv.Admission.Load;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Usage;
+using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Coordination;
 

@@ -1,7 +1,9 @@
-using OrleansKv.Consensus;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Transactions;
+using OrleansKv.Coordination.Usage;
 using OrleansKv.Transactions;
-using OrleansKv.Usage;
 
 namespace OrleansKv.Coordination;
 

@@ -1,20 +1,20 @@
 using Microsoft.Extensions.DependencyInjection;
-using OrleansKv.Changes;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Handoff;
-using OrleansKv.Membership;
-using OrleansKv.Pacing;
 using OrleansKv.Pinning;
-using OrleansKv.Reminders;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Services.AntiEntropy;
+using OrleansKv.Services.Changes.Journals;
+using OrleansKv.Services.Handoff;
+using OrleansKv.Services.Transfer;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
-using OrleansKv.Telemetry;
+using OrleansKv.Topology;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Transfer;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.AntiEntropy;
+namespace OrleansKv.Hosting;
 
 /// <summary>
 /// Runs a node's hinted handoff and anti-entropy; pinned to the node. A reminder starts each round of either.

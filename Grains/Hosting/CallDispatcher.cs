@@ -1,10 +1,13 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Handoff;
+using OrleansKv.Coordination.Bulk;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Roles;
 using OrleansKv.Redis;
-using OrleansKv.Telemetry;
+using OrleansKv.Services.Handoff;
+using OrleansKv.Services.Keyspace;
+using OrleansKv.Services.PubSub;
 
-namespace OrleansKv.Replicas;
+namespace OrleansKv.Hosting;
 
 /// <summary>
 /// Hands each call to the mechanism that serves it, and each reply to its caller. Resignations and returns must arrive in the turns of the

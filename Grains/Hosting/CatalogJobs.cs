@@ -1,9 +1,10 @@
-using OrleansKv.Access;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Identity;
-using OrleansKv.Ring;
-using OrleansKv.Transfer;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Services.Access;
+using OrleansKv.Services.Rebalancing;
+using OrleansKv.Services.SetAside;
+using OrleansKv.Topology.Identity;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Upgrade;
 
 namespace OrleansKv.Hosting;

@@ -1,22 +1,20 @@
 using System.Reflection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using OrleansKv.Access;
-using OrleansKv.Access.Clients;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Usage;
 using OrleansKv.Deletions;
 using OrleansKv.Listing;
 using OrleansKv.Pinning;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Services.Access;
+using OrleansKv.Services.Deletions;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Usage;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Hosting;
 
 /// <summary>Answers questions about the cluster, and starts deletions, on the silo that took the call.</summary>
 internal sealed class ClusterGrain(

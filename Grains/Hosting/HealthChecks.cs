@@ -1,10 +1,11 @@
 using OrleansKv.Access;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Services.Access;
+using OrleansKv.Services.AntiEntropy;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Hosting;
 
 /// <summary>Tells load balancers what this node can do for clients, without a call to another node.</summary>
 internal sealed class HealthChecks(

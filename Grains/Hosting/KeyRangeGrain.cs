@@ -1,23 +1,32 @@
 using Microsoft.Extensions.DependencyInjection;
-using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
-using OrleansKv.Changes;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Deletions;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Roles;
 using OrleansKv.Handoff;
 using OrleansKv.Listing;
 using OrleansKv.Pinning;
 using OrleansKv.Reaping;
-using OrleansKv.Redis;
-using OrleansKv.Ring;
+using OrleansKv.Redis.Commands.Scripts;
+using OrleansKv.Services.AntiEntropy;
+using OrleansKv.Services.Backup;
+using OrleansKv.Services.Changes.Journals;
+using OrleansKv.Services.Deletions;
+using OrleansKv.Services.Handoff;
+using OrleansKv.Services.Indexes;
+using OrleansKv.Services.Keyspace;
+using OrleansKv.Services.Listing;
+using OrleansKv.Services.Reaping;
+using OrleansKv.Services.Transfer;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Transfer;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Replicas;
+namespace OrleansKv.Hosting;
 
 /// <summary>A vnode as a grain. It connects a replica with its observers, and passes each call to the mechanism that serves it.</summary>
 internal sealed class KeyRangeGrain(
@@ -32,7 +41,7 @@ internal sealed class KeyRangeGrain(
     private ReplicaHandOver _handOver = null!;
     private ReplicaReaping _reaping = null!;
     private ReapedVersions _reapedVersions = null!;
-    private Membership.NodeMarks? _marks;
+    private NodeMarks? _marks;
     private ReplicaListing _listing = null!;
     private ReplicaBackup _backup = null!;
 
@@ -55,8 +64,8 @@ internal sealed class KeyRangeGrain(
             Journal = services.GetService<NodeJournals>(),
             History = services.GetService<NodeHistory>(),
             Witness = services.GetService<IWitness>(),
-            Marks = _marks = services.GetService<Membership.NodeMarks>(),
-            Horizon = services.GetService<Membership.NodeHorizon>(),
+            Marks = _marks = services.GetService<NodeMarks>(),
+            Horizon = services.GetService<NodeHorizon>(),
         };
         var merging = new ReplicaMerging(
             Indexes, Get<DeletionJournal>().AwaitsSweep, Get<ValueMerges>(), Get<DataTypeOptions>(), time, logger);

@@ -1,15 +1,8 @@
 using OrleansKv.Access;
-using OrleansKv.AntiEntropy;
 using OrleansKv.Changes;
-using OrleansKv.Configuration;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
-using OrleansKv.Membership;
 using OrleansKv.Reaping;
 using OrleansKv.Replication;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Hosting;
 
@@ -88,7 +81,7 @@ public sealed record KvNodeOptions
     /// <exception cref="ArgumentException">A value cannot be used; the message names it.</exception>
     public void Validate()
     {
-        if (AdvertisedUrl is not null) Membership.AdvertisedUrl.Check(AdvertisedUrl, nameof(AdvertisedUrl));
+        if (AdvertisedUrl is not null) Topology.Membership.AdvertisedUrl.Check(AdvertisedUrl, nameof(AdvertisedUrl));
         OptionRange.Check(JoinDelay, TimeSpan.FromSeconds(1), TimeSpan.FromHours(1));
         if (Zone is not null) RingMember.CheckName(Zone, nameof(Zone));
         Versioning.Validate();

@@ -1,7 +1,8 @@
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Roles;
 using OrleansKv.Pinning;
 
-namespace OrleansKv.Replicas;
+namespace OrleansKv.Hosting;
 
 /// <summary>The end of other nodes' links on this node.</summary>
 internal sealed class LinkGrain(CallDispatcher dispatcher, Resignation resignation, Peers peers) : PinnedGrain, ILinkGrain
@@ -10,7 +11,7 @@ internal sealed class LinkGrain(CallDispatcher dispatcher, Resignation resignati
 
     private SharedTurns? _turns;
 
-    public async ValueTask DeliverAsync(LinkBatch batch)
+    public async ValueTask DeliverAsync(EnvelopeBatch batch)
     {
         // Calls that can go on together then share a turn. An async method restores its caller's context itself.
         SynchronizationContext.SetSynchronizationContext(_turns ??= new());

@@ -1,7 +1,7 @@
-using OrleansKv.Coordination;
-using OrleansKv.Telemetry;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Hosting;
 
 /// <summary>Takes an operator's drain to the node that it is for, and says what came of it. For the turns of a grain.</summary>
 internal sealed class NodeDrains(Peers peers)

@@ -1,12 +1,9 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Configuration;
-using OrleansKv.Coordination;
-using OrleansKv.Handoff;
-using OrleansKv.Membership;
+using OrleansKv.Admission.Load;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Reaping;
-using OrleansKv.Replicas;
-using OrleansKv.Scrub;
+using OrleansKv.Services.Handoff;
+using OrleansKv.Services.Scrub;
 using OrleansKv.Storage;
 using OrleansKv.Time;
 using OrleansKv.Traffic;

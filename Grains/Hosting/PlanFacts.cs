@@ -1,13 +1,11 @@
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using OrleansKv.Access;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Identity;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Services.Access;
+using OrleansKv.Services.Rebalancing;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Transfer;
 
 namespace OrleansKv.Hosting;

@@ -1,5 +1,6 @@
-using OrleansKv.Ring;
-using OrleansKv.Transfer;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Services.Rebalancing;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Hosting;
 

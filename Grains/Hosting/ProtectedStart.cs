@@ -3,7 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using OrleansKv.Access;
-using OrleansKv.Catalog;
+using OrleansKv.Admission.Gate;
 using OrleansKv.Upgrade;
 
 namespace OrleansKv.Hosting;

@@ -1,7 +1,7 @@
-using OrleansKv.Coordination;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Hosting;
 
 /// <summary>What the nodes that one node reaches can do together, by what they gossip. Pure.</summary>
 /// <param name="ring">The ring.</param>

@@ -1,8 +1,8 @@
-using OrleansKv.Coordination;
-using OrleansKv.Identity;
-using OrleansKv.Membership;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Storage.States;
+using OrleansKv.Topology.Identity;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Hosting;
 

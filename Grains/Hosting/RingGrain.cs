@@ -1,25 +1,12 @@
-using Microsoft.Extensions.Options;
-using Orleans.Configuration;
-using OrleansKv.Access;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
 using OrleansKv.Changes;
-using OrleansKv.Configuration;
-using OrleansKv.Coordination;
-using OrleansKv.Handoff;
-using OrleansKv.Hosting;
-using OrleansKv.Identity;
-using OrleansKv.Membership;
+using OrleansKv.Coordination.Catalog;
 using OrleansKv.Pinning;
-using OrleansKv.Reaping;
-using OrleansKv.Replicas;
-using OrleansKv.Storage;
-using OrleansKv.Storage.States;
-using OrleansKv.Time;
-using OrleansKv.Transfer;
-using OrleansKv.Upgrade;
+using OrleansKv.Services.Changes.Journals;
+using OrleansKv.Services.Rebalancing;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Hosting;
 
 /// <summary>
 /// A node's place in the ring, pinned to the node. All work on the ring and the catalog runs in its turns. It is reentrant, so that a query

@@ -1,13 +1,13 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
 using OrleansKv.Identity;
 using OrleansKv.Logging;
-using OrleansKv.Ring;
+using OrleansKv.Services.AntiEntropy;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
+using OrleansKv.Topology.Identity;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Upgrade;
 using static System.FormattableString;
 

@@ -2,7 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Runtime.Hosting;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
-using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 using OrleansKv.Storage.Log;
 using OrleansKv.Storage.Postgres;
 using OrleansKv.Storage.States;

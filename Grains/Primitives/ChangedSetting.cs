@@ -1,4 +1,4 @@
-namespace OrleansKv;
+namespace OrleansKv.Primitives;
 
 /// <summary>Ends the start of a node whose settings do not fit its data.</summary>
 internal static class ChangedSetting

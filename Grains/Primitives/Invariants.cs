@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace OrleansKv;
+namespace OrleansKv.Primitives;
 
 /// <summary>
 /// Assertions of the invariants with which the protocols' files begin. Tests and the simulator switch them on in their runtime

@@ -1,6 +1,4 @@
-using OrleansKv.Replicas;
-
-namespace OrleansKv.AntiEntropy;
+namespace OrleansKv.Primitives;
 
 /// <summary>The hash by which replicas name a key to each other: the same on every node, in every process, on every machine.</summary>
 internal static class KeyHash

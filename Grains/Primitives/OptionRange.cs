@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace OrleansKv.Configuration;
+namespace OrleansKv.Primitives;
 
 /// <summary>The one way to refuse an option that is out of bounds.</summary>
 internal static class OptionRange

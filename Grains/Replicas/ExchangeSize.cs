@@ -1,9 +1,7 @@
 using System.Text;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.AntiEntropy;
+namespace OrleansKv.Replicas;
 
 /// <summary>What messages of an exchange count for, in bytes, on whichever engine.</summary>
 internal static class ExchangeSize

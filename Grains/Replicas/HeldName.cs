@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Text;
 
-namespace OrleansKv.Listing;
+namespace OrleansKv.Replicas;
 
 /// <summary>A key that a replica holds, as listings know it.</summary>
 /// <param name="Name">The key.</param>

@@ -1,5 +1,3 @@
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Replicas;
 
 /// <summary>A version set that is durable in a replica.</summary>

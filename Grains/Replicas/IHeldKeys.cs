@@ -1,4 +1,3 @@
-using OrleansKv.AntiEntropy;
 using OrleansKv.Storage.Index;
 
 namespace OrleansKv.Replicas;

@@ -1,5 +1,3 @@
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Replicas;
 
 /// <summary>Keeps the other replicas of a range from minting writes that depend on the key's last version.</summary>

@@ -1,9 +1,5 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 

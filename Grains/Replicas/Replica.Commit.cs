@@ -1,7 +1,5 @@
 using System.Runtime.InteropServices;
-using OrleansKv.Consensus;
 using OrleansKv.Storage;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 

@@ -1,7 +1,5 @@
-using OrleansKv.Consensus;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 

@@ -1,7 +1,3 @@
-using OrleansKv.Consensus;
-using OrleansKv.Deletions;
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Replicas;
 
 /// <summary>A replica's side of deletions of many keys.</summary>

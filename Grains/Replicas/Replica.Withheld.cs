@@ -1,5 +1,4 @@
 using OrleansKv.Storage;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 

@@ -17,15 +17,9 @@
 //    the write could land after a new replica has copied the range.
 // 7. Plain versions and linearizable records never overwrite each other. An accept never lowers the ballot of a readable record.
 
-using OrleansKv.Catalog;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Deletions;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 

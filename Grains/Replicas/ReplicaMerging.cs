@@ -1,8 +1,4 @@
-using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
-
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Replicas;
 
 /// <summary>What a merging write looks at beside its own key, read before the turn in which the version is made.</summary>
 /// <param name="OtherCell">See <see cref="Cells.Apply"/>.</param>

@@ -1,5 +1,5 @@
-using OrleansKv.Storage.Index;
-using OrleansKv.Telemetry;
+using OrleansKv.Admission.Load;
+using OrleansKv.Storage.Index.Engines;
 
 namespace OrleansKv.Replicas;
 

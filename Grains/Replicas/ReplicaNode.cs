@@ -1,11 +1,6 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Consensus;
-using OrleansKv.DataTypes;
-using OrleansKv.Deletions;
-using OrleansKv.Ring;
 using OrleansKv.Storage;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Replicas;
 
@@ -27,9 +22,9 @@ internal sealed record ReplicaNode(
 
     public IWitness? Witness { get; init; }
 
-    public Membership.NodeMarks? Marks { get; init; }
+    public NodeMarks? Marks { get; init; }
 
-    public Membership.NodeHorizon? Horizon { get; init; }
+    public NodeHorizon? Horizon { get; init; }
 
     public DiskLevel Disk => Store.Disk?.Level ?? DiskLevel.Normal;
 

@@ -1,11 +1,5 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Consensus;
-using OrleansKv.Deletions;
-using OrleansKv.Ring;
 using OrleansKv.Storage;
-using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Replicas;
 

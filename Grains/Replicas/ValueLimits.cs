@@ -1,7 +1,6 @@
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Replicas;
 
 /// <summary>
 /// Checks an operation against the other cells of its value, as they are committed. The index counts a cell until it is reaped, so

@@ -1,10 +1,7 @@
 using System.Runtime.InteropServices;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Replicas;
 
 /// <summary>
 /// The merges that the application has given the node. One that throws leaves the values as they are, and so does one that makes a value

@@ -1,5 +1,3 @@
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Replicas;
 
 /// <summary>The writes of one key that are loading it or wait for the store.</summary>

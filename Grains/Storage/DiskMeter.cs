@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using OrleansKv.Telemetry;
 
 namespace OrleansKv.Storage;
 

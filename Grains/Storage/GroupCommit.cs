@@ -1,7 +1,5 @@
 using System.Threading.Tasks.Sources;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage;
 

@@ -1,8 +1,6 @@
-using OrleansKv.Consensus;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
+using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Storage;
 
@@ -45,7 +43,7 @@ public interface INodeStore
     internal ListedIndex? Listed => null;
 
     /// <summary>Verifies its records on the disk; null if the store cannot.</summary>
-    internal Log.LogScrub? Scrub => null;
+    internal LogScrub? Scrub => null;
 
     /// <summary>True if a crash may take acknowledged writes other than <see cref="SyncedWrites"/>.</summary>
     internal bool IsRelaxed => false;
@@ -127,7 +125,7 @@ public interface IRangeStore
     /// equal ones on every node. Writes of a key take effect in the order of the calls. The empty set removes the key.
     /// </summary>
     /// <exception cref="StoreOverloadedException">Too much waits for the disk; nothing was written.</exception>
-    /// <exception cref="Files.StoreFullException">No space is left; reads do not see the write. Later writes succeed once there is space.</exception>
+    /// <exception cref="StoreFullException">No space is left; reads do not see the write. Later writes succeed once there is space.</exception>
     /// <exception cref="StoreFailedException">The store has failed; whether the write is durable is unknown. No later one succeeds.</exception>
     /// <exception cref="ArgumentException">The key or its versions are larger than the store takes.</exception>
     ValueTask<uint> WriteAsync(ObjectKey key, VersionSet set);
@@ -157,7 +155,7 @@ internal static class SyncedWrites
     public const string States = "$states";
 
     /// <summary>Bucket properties and access keys at feature level 1.</summary>
-    public const string Buckets = Deletions.DeletionTable.PropertiesBucket;
+    public const string Buckets = DeletionTable.PropertiesBucket;
 
     public static bool Include(ObjectKey key, VersionSet set) => set.IsRegister() || key.Bucket is States or Buckets;
 }

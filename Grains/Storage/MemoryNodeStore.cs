@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage;
 

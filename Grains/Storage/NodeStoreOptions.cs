@@ -1,5 +1,5 @@
-using OrleansKv.Configuration;
-using OrleansKv.Storage.Index;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Storage.Index.Engines;
 
 namespace OrleansKv.Storage;
 

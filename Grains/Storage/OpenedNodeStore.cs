@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Hosting;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
+using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Storage;
 
@@ -28,7 +27,7 @@ internal sealed class OpenedNodeStore(Func<ValueTask<INodeStore>> open) : INodeS
 
     KeyIndex? INodeStore.Index => Store.Index;
 
-    Log.LogScrub? INodeStore.Scrub => Store.Scrub;
+    LogScrub? INodeStore.Scrub => Store.Scrub;
 
     bool INodeStore.IsRelaxed => Store.IsRelaxed;
 
@@ -52,7 +51,7 @@ internal sealed class OpenedNodeStore(Func<ValueTask<INodeStore>> open) : INodeS
 
     public ValueTask<IReadOnlyList<int>> ListRangesAsync() => Store.ListRangesAsync();
 
-    public ValueTask<IReadOnlyList<Ring.RangeSize>> GetSizesAsync() => Store.GetSizesAsync();
+    public ValueTask<IReadOnlyList<RangeSize>> GetSizesAsync() => Store.GetSizesAsync();
 
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
         nameof(OpenedNodeStore), ServiceLifecycleStage.RuntimeInitialize,

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Orleans.Timers;
 
-namespace OrleansKv.Reminders;
+namespace OrleansKv.Topology;
 
 /// <summary>
 /// The reminder service for grains that are pinned to this node. Orleans' own service gives each reminder to some silo of the cluster, so

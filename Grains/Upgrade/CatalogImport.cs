@@ -1,9 +1,7 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Identity;
-using OrleansKv.Ring;
-using OrleansKv.Telemetry;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Identity;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Upgrade;
 

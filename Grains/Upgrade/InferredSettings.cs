@@ -1,11 +1,8 @@
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Identity;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
+using OrleansKv.Topology.Identity;
+using OrleansKv.Topology.Ring;
 using static System.FormattableString;
 
 namespace OrleansKv.Upgrade;

@@ -1,15 +1,14 @@
 using System.Text.Json.Serialization;
 using OrleansKv.Access;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
-using OrleansKv.Replication;
-using OrleansKv.Ring;
+using OrleansKv.Services.Access;
+using OrleansKv.Services.Replication;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
 using OrleansKv.Storage.States;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Upgrade;
 

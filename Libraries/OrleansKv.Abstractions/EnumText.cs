@@ -6,7 +6,7 @@ namespace OrleansKv;
 internal static class EnumText
 {
     /// <summary>The text of a member. A member that only a later release has is <c>unknown</c>.</summary>
-    public static string Of<T>(T value) where T : struct, Enum => value is Versioning.ConflictPolicy.LastWriteWins
+    public static string Of<T>(T value) where T : struct, Enum => value is ConflictPolicy.LastWriteWins
         ? "lww"
         : JsonNamingPolicy.KebabCaseLower.ConvertName(Enum.GetName(value) ?? "Unknown");
 

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Client.Batches;
 using OrleansKv.Client.Buckets;
+using OrleansKv.Client.Json;
 using OrleansKv.Client.Requests;
 using OrleansKv.Client.Routing;
 using OrleansKv.Client.Telemetry;

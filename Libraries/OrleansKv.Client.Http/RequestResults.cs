@@ -1,5 +1,5 @@
 using System.Text;
-using OrleansKv.Client.Values;
+using OrleansKv.Client.Json.Values;
 
 namespace OrleansKv.Client;
 

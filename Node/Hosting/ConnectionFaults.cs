@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
 
-namespace OrleansKv.Silo.Nodes;
+namespace OrleansKv.Node.Hosting;
 
 /// <summary>All connections of a silo, so that they can break at once as they do when a process is killed.</summary>
 internal sealed class BreakableConnections

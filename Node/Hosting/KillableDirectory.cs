@@ -1,7 +1,8 @@
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 
-namespace OrleansKv.Silo.Nodes;
+namespace OrleansKv.Node.Hosting;
 
 /// <summary>A store's directory whose node can be killed within a process that lives on: from then on nothing reaches the disk, neither what was under way nor what the store writes when it is closed in order.</summary>
 internal sealed class KillableDirectory(IStoreDirectory directory) : IStoreDirectory

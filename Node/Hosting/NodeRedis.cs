@@ -1,14 +1,26 @@
 using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
 using OrleansKv.Catalog;
 using OrleansKv.Client.Api.Hosting;
+using OrleansKv.Client.Api.Hosting.Connections;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Identity;
+using OrleansKv.Node.Stores;
+using OrleansKv.Primitives.Rules;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Redis;
-using OrleansKv.Ring;
-using OrleansKv.Silo.Up;
-using OrleansKv.Versioning;
+using OrleansKv.Redis.Listener;
+using OrleansKv.Redis.Listener.Connections;
+using OrleansKv.Redis.Listener.Hosting;
+using OrleansKv.Redis.Listener.Pipelines;
+using OrleansKv.Redis.Listener.Scripts;
+using OrleansKv.Redis.Listener.Server;
+using OrleansKv.Redis.Listener.Transactions;
+using OrleansKv.Services.Access;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Silo.Nodes;
+namespace OrleansKv.Node.Hosting;
 
 /// <summary>Joins the Redis listener to its node.</summary>
 internal static class NodeRedis

@@ -1,8 +1,8 @@
-using OrleansKv.Configuration;
-using OrleansKv.Membership;
-using OrleansKv.Ring;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Silo.Nodes;
+namespace OrleansKv.Node.Hosting;
 
 /// <summary>What every silo of this program is set up with, in whichever process it runs.</summary>
 internal static class NodeSilo

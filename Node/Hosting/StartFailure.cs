@@ -1,4 +1,6 @@
-namespace OrleansKv.Silo.Up;
+using OrleansKv.Node.Stores;
+
+namespace OrleansKv.Node.Hosting;
 
 /// <summary>Why a node does not start, as far as an operator can do something about it.</summary>
 internal static class StartFailure

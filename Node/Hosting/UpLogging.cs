@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging.Console;
 using OrleansKv.Client.Api.Export;
 using OrleansKv.Client.Api.Hosting;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Node.Hosting;
 
 /// <summary>What a person at a terminal wants to see: warnings and errors, a line each.</summary>
 internal static class UpLogging

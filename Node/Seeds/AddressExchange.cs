@@ -1,13 +1,13 @@
 using System.Collections.Concurrent;
-using OrleansKv.Access.Silos;
 using OrleansKv.Catalog;
-using OrleansKv.Identity;
-using OrleansKv.Membership;
-using OrleansKv.Ring;
 using OrleansKv.Seeds;
+using OrleansKv.Services.Access.Silos;
 using OrleansKv.Time;
+using OrleansKv.Topology.Identity;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Silo.Seeds;
+namespace OrleansKv.Node.Seeds;
 
 /// <summary>
 /// Both sides of an address exchange. The caller sends its own address and a digest of its book. The other node answers with its own

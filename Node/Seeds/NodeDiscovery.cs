@@ -1,10 +1,10 @@
 using OrleansKv.Hosting;
-using OrleansKv.Identity;
-using OrleansKv.Membership;
-using OrleansKv.Ring;
 using OrleansKv.Seeds;
+using OrleansKv.Topology.Identity;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Silo.Seeds;
+namespace OrleansKv.Node.Seeds;
 
 /// <summary>
 /// Finds the other nodes through seeds (DeCandia et al., "Dynamo", section 4.8.2), and tells them of this node's start and stop. It

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
-using OrleansKv.Ring;
 using OrleansKv.Seeds;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Silo.Seeds;
+namespace OrleansKv.Node.Seeds;
 
 /// <summary>
 /// Orleans' membership table of one node: a view of its <see cref="AddressBook"/>. Orleans writes only the node's own row here, so no

@@ -1,11 +1,11 @@
 using Orleans.Timers;
 using OrleansKv.Hosting;
 using OrleansKv.Logging;
-using OrleansKv.Reminders;
-using OrleansKv.Ring;
 using OrleansKv.Seeds;
+using OrleansKv.Services.Rebalancing;
+using OrleansKv.Topology;
 
-namespace OrleansKv.Silo.Seeds;
+namespace OrleansKv.Node.Seeds;
 
 /// <summary>Has a silo find the others through seeds, with no table that they share.</summary>
 internal static class SeedClustering

@@ -4,7 +4,7 @@ using OrleansKv.Seeds;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.States;
 
-namespace OrleansKv.Silo.Seeds;
+namespace OrleansKv.Node.Seeds;
 
 /// <summary>Where a node begins to look for the others.</summary>
 internal interface ISeedSource

@@ -1,8 +1,8 @@
 using System.IO.Pipelines;
 using Orleans.Networking.Shared;
-using OrleansKv.Membership;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Silo.Seeds;
+namespace OrleansKv.Node.Seeds;
 
 /// <summary>
 /// Closes a connection to another silo on which messages go out and nothing comes back. Orleans would keep it, because it never declares

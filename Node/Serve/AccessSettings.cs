@@ -1,6 +1,6 @@
 using OrleansKv.Access;
 
-namespace OrleansKv.Silo.Serve;
+namespace OrleansKv.Node.Serve;
 
 /// <summary>Who may use the cluster; the same on all nodes.</summary>
 internal sealed record AccessSettings

@@ -3,11 +3,12 @@ using Npgsql;
 using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Client.Api.Export;
 using OrleansKv.Client.Api.Hosting;
-using OrleansKv.Ring;
-using OrleansKv.Silo.Nodes;
-using OrleansKv.Silo.Up;
+using OrleansKv.Client.Api.Hosting.Connections;
+using OrleansKv.Node.Hosting;
+using OrleansKv.Node.Stores;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Silo.Serve;
+namespace OrleansKv.Node.Serve;
 
 /// <summary>One node and its front door, as a process of their own.</summary>
 internal static class NodeProcess

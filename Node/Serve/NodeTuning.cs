@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
-namespace OrleansKv.Silo.Serve;
+namespace OrleansKv.Node.Serve;
 
 /// <summary>
 /// What makes a node faster, but is only right for a process that runs nothing else. See <c>docs/reference/performance.md</c>.

@@ -1,6 +1,6 @@
-using OrleansKv.Membership;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Silo.Serve;
+namespace OrleansKv.Node.Serve;
 
 /// <summary>Finds the URL that a node advertises: the configured one, or one that it listens at.</summary>
 internal static class NodeUrl

@@ -1,9 +1,9 @@
 using System.CommandLine;
-using OrleansKv.Catalog;
 using OrleansKv.Client.Api.Hosting;
+using OrleansKv.Primitives.Catalog;
 using OrleansKv.Seeds;
 
-namespace OrleansKv.Silo.Serve;
+namespace OrleansKv.Node.Serve;
 
 /// <summary><c>serve</c>: one node in this process, with a front door of its own.</summary>
 internal static class ServeCommand

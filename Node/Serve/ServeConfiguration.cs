@@ -1,14 +1,14 @@
 using System.Net.Sockets;
 using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Client.Api.Hosting;
-using OrleansKv.Configuration;
 using OrleansKv.Hosting;
+using OrleansKv.Node.Hosting;
+using OrleansKv.Node.Stores;
+using OrleansKv.Primitives;
 using OrleansKv.Ring;
-using OrleansKv.Silo.Nodes;
-using OrleansKv.Silo.Up;
-using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 
-namespace OrleansKv.Silo.Serve;
+namespace OrleansKv.Node.Serve;
 
 /// <summary>Reads and checks the settings of <c>serve</c>.</summary>
 internal static class ServeConfiguration

@@ -1,12 +1,12 @@
 using System.Net.Sockets;
-using OrleansKv.Access;
-using OrleansKv.Backup;
+using OrleansKv.Admission.Gate;
 using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Hosting;
-using OrleansKv.Silo.Nodes;
-using OrleansKv.Silo.Up;
+using OrleansKv.Node.Hosting;
+using OrleansKv.Node.Stores;
+using OrleansKv.Services.Backup;
 
-namespace OrleansKv.Silo.Serve;
+namespace OrleansKv.Node.Serve;
 
 /// <summary>Applies <see cref="ProtectedMode"/> to all addresses in the settings of <c>serve</c>.</summary>
 internal static class ServeProtection

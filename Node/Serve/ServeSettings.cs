@@ -6,17 +6,17 @@ using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
 using OrleansKv.Hosting;
 using OrleansKv.Membership;
+using OrleansKv.Node.Stores;
 using OrleansKv.Reaping;
-using OrleansKv.Redis;
+using OrleansKv.Redis.Listener;
 using OrleansKv.Replication;
 using OrleansKv.Ring;
 using OrleansKv.Security;
 using OrleansKv.Seeds;
-using OrleansKv.Silo.Up;
-using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 using OrleansKv.Versioning;
 
-namespace OrleansKv.Silo.Serve;
+namespace OrleansKv.Node.Serve;
 
 /// <summary>The cluster's identity, the same on all nodes.</summary>
 internal sealed record ServeSettings

@@ -1,16 +1,18 @@
-using OrleansKv.Access.Silos;
 using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Hosting;
-using OrleansKv.Identity;
-using OrleansKv.Membership;
+using OrleansKv.Node.Hosting;
+using OrleansKv.Node.Seeds;
+using OrleansKv.Node.Stores;
+using OrleansKv.Primitives.Pacing;
 using OrleansKv.Ring;
 using OrleansKv.Security;
-using OrleansKv.Silo.Nodes;
-using OrleansKv.Silo.Seeds;
-using OrleansKv.Silo.Up;
+using OrleansKv.Services.Access.Silos;
+using OrleansKv.Services.Rebalancing;
 using OrleansKv.Storage.Files;
+using OrleansKv.Topology.Identity;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Silo.Serve;
+namespace OrleansKv.Node.Serve;
 
 /// <summary>The silo of a node that is a process of its own.</summary>
 internal static class ServeSilo

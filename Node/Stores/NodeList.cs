@@ -2,8 +2,9 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using OrleansKv.Ring;
 using OrleansKv.Storage.Files;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Node.Stores;
 
 /// <summary>The nodes whose data a directory has, in a file of its own beside theirs: which of them the cluster began with, a ring that nobody can read any more depends on.</summary>
 /// <param name="Founding">How many nodes the cluster began with.</param>

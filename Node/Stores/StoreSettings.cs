@@ -1,11 +1,11 @@
 using OrleansKv.Hosting;
 using OrleansKv.Ring;
 using OrleansKv.Storage.Files;
-using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 using OrleansKv.Storage.Log;
 using OrleansKv.Storage.Postgres;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Node.Stores;
 
 /// <summary>Where the nodes of a process keep their data.</summary>
 /// <param name="Kind">The kind of store.</param>

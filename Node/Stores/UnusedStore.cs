@@ -1,7 +1,7 @@
-using OrleansKv.Backup;
-using OrleansKv.Silo.Serve;
+using OrleansKv.Node.Serve;
+using OrleansKv.Services.Backup;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Node.Stores;
 
 /// <summary>A node with the wrong store begins empty, as on a new disk. It warns if its settings point at data that it ignores.</summary>
 internal static partial class UnusedStore

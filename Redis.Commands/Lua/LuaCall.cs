@@ -1,4 +1,7 @@
-namespace OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Values;
+
+namespace OrleansKv.Redis.Commands.Lua;
 
 /// <summary>The arguments and results of a native function. Arguments count from 1.</summary>
 internal readonly struct LuaCall(LuaSandbox lua, int slot, int count)

@@ -1,4 +1,8 @@
-namespace OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Codecs;
+using OrleansKv.Redis.Commands.Lua.Libraries;
+using OrleansKv.Redis.Commands.Lua.Values;
+
+namespace OrleansKv.Redis.Commands.Lua;
 
 /// <summary>All that a script can reach.</summary>
 internal static class LuaGlobals

@@ -1,6 +1,8 @@
-using OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Values;
+using OrleansKv.Redis.Commands.Text;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Scripts;
 
 /// <summary>Turns a command's encoded reply into the value that <c>redis.call</c> returns.</summary>
 internal static class CallReply

@@ -1,7 +1,11 @@
 using System.Text;
-using OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua;
+using OrleansKv.Redis.Commands.Lua.Values;
+using OrleansKv.Redis.Commands.Table;
+using OrleansKv.Redis.Commands.Text;
+using OrleansKv.Redis.Commands.Values;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Scripts;
 
 /// <summary>The table <c>redis</c> of scripts.</summary>
 internal static class RedisLibrary

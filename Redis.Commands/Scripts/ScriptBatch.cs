@@ -1,4 +1,6 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Values;
+
+namespace OrleansKv.Redis.Commands.Scripts;
 
 /// <summary>Like <see cref="KeyCommands.Run"/>, for commands among which there are scripts. All of those have the same effort.</summary>
 /// <param name="Value">The key's next value.</param>

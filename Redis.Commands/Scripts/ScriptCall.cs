@@ -1,7 +1,9 @@
 using System.Buffers.Binary;
-using OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Table;
+using OrleansKv.Redis.Commands.Values;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Scripts;
 
 /// <summary>How much a run may use. A script that needs more has changed nothing, and starts again with the next effort.</summary>
 internal enum ScriptEffort

@@ -1,8 +1,11 @@
 using System.Text;
-using OrleansKv.Redis.Lua;
-using static OrleansKv.Redis.Operands;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Table;
+using OrleansKv.Redis.Commands.Text;
+using OrleansKv.Redis.Commands.Values;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Scripts;
 
 /// <summary>Checks and runs the commands that one script calls.</summary>
 internal sealed class ScriptHost(ScriptCall call, WorkingKeys keys, CommandContext context, LuaLimits limits)

@@ -1,8 +1,11 @@
 using System.Buffers;
 using System.Text;
-using OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Values;
+using OrleansKv.Redis.Commands.Text;
+using OrleansKv.Redis.Commands.Values;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Scripts;
 
 /// <summary>Encodes what a script returns. A table may hold itself, or another one many times, so depth and size are bounded.</summary>
 /// <param name="lua">Pays for the work.</param>

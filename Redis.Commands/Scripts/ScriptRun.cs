@@ -1,7 +1,12 @@
 using System.Text;
-using OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua;
+using OrleansKv.Redis.Commands.Lua.Compiler;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Values;
+using OrleansKv.Redis.Commands.Text;
+using OrleansKv.Redis.Commands.Values;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Scripts;
 
 /// <summary>One run of a script. It has no effect: the caller takes its reply, values and messages, or drops them.</summary>
 internal sealed class ScriptRun
@@ -81,7 +86,7 @@ internal sealed class ScriptRun
         }
     }
 
-    private static byte[] ErrorOf(string text) => Redis.Reply.Error(Encoding.Latin1.GetBytes(text)).Encode(isResp3: false);
+    private static byte[] ErrorOf(string text) => Commands.Reply.Error(Encoding.Latin1.GetBytes(text)).Encode(isResp3: false);
 
     private static LuaTable TableOf(LuaSandbox lua, ReadOnlySpan<byte[]> strings)
     {

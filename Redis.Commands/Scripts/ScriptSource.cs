@@ -1,9 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
-using OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua;
+using OrleansKv.Redis.Commands.Lua.Compiler;
+using OrleansKv.Redis.Commands.Text;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Scripts;
 
 /// <summary>A script's text: its name, its <c>#!lua</c> line and its code. Bad text throws <see cref="CommandException"/>.</summary>
 internal static class ScriptSource

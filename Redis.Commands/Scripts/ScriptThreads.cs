@@ -1,4 +1,4 @@
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Scripts;
 
 /// <summary>Runs a node's longer scripts off grain turns and off the thread pool. The simulator replaces the threads.</summary>
 internal class ScriptThreads(TimeProvider time)

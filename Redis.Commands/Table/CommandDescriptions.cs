@@ -1,7 +1,8 @@
 using System.Text;
-using static OrleansKv.Redis.Operands;
+using OrleansKv.Redis.Commands.Text;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Table;
 
 /// <summary>COMMAND and its subcommands. Refused commands are left out, so that a client can find out what runs.</summary>
 internal static class CommandDescriptions

@@ -1,7 +1,7 @@
 using System.Text;
-using static OrleansKv.Redis.Operands;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Table;
 
 /// <summary>Every command of Redis 7.0. Dispatch, rights, COMMAND and the manual's list all come from these rows.</summary>
 internal static class CommandTable

@@ -1,6 +1,7 @@
-using static OrleansKv.Redis.CommandKind;
+using OrleansKv.Redis.Commands.Types;
+using static OrleansKv.Redis.Commands.Table.CommandKind;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Table;
 
 /// <summary>The commands on keys, each with its function.</summary>
 internal static class KeyRows

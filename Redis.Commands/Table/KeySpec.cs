@@ -1,4 +1,7 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Text;
+using OrleansKv.Redis.Commands.Types;
+
+namespace OrleansKv.Redis.Commands.Table;
 
 /// <summary>Where a command has keys, and what it does to them, as COMMAND INFO reports it.</summary>
 /// <param name="Index">Of the first key, or of the number of keys. 0 if options decide.</param>

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Table;
 
 /// <summary>A part of a row's syntax, as COMMAND DOCS reports it.</summary>
 /// <param name="Name">Of a value, or in lower case of a keyword.</param>

@@ -1,4 +1,6 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Text;
+
+namespace OrleansKv.Redis.Commands.Table;
 
 /// <summary>The commands that are refused, whatever their arguments. A command's row also stands for its subcommands.</summary>
 internal static class RefusedRows

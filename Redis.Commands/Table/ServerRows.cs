@@ -1,4 +1,4 @@
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Table;
 
 /// <summary>The commands that the listener runs.</summary>
 internal static class ServerRows

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Numerics;
 using System.Text;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Text;
 
 /// <summary>A number in the syntax of C's strtod, other than NaN.</summary>
 /// <param name="IsNegative">Whether it has a minus sign.</param>

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Text;
 
 /// <summary>Reads and writes scores as C does.</summary>
 internal static class Floats

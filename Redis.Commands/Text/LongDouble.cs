@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Numerics;
 using System.Text;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Text;
 
 /// <summary>The 80-bit number of x87, in which Redis computes INCRBYFLOAT. With a double, 0.1 + 0.2 would not print as 0.3.</summary>
 /// <param name="Finite">Null for either infinity.</param>

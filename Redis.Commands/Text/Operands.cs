@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using System.Text;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Text;
 
 /// <summary>Reads a command's arguments by Redis' rules.</summary>
 internal static class Operands

@@ -1,8 +1,10 @@
 using System.Numerics;
 using System.Runtime.InteropServices;
-using static OrleansKv.Redis.Operands;
+using OrleansKv.Redis.Commands.Text;
+using OrleansKv.Redis.Commands.Values;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Types;
 
 /// <summary>A string as bits. Bit 0 is the highest of the first byte.</summary>
 internal static class BitCommands

@@ -1,6 +1,8 @@
-using static OrleansKv.Redis.Operands;
+using OrleansKv.Redis.Commands.Text;
+using OrleansKv.Redis.Commands.Values;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Types;
 
 internal static class CounterCommands
 {

@@ -1,8 +1,10 @@
 using System.Globalization;
 using System.Numerics;
-using static OrleansKv.Redis.Operands;
+using OrleansKv.Redis.Commands.Text;
+using OrleansKv.Redis.Commands.Values;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Types;
 
 /// <summary>What the commands of the four collections share.</summary>
 internal static class Elements

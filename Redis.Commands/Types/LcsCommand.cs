@@ -1,7 +1,8 @@
 using System.Collections;
-using static OrleansKv.Redis.Operands;
+using OrleansKv.Redis.Commands.Values;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Types;
 
 /// <summary>The longest common subsequence of two strings. It takes a step and a bit of memory for each pair of their bytes.</summary>
 internal static class LcsCommand

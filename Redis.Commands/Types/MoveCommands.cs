@@ -1,6 +1,8 @@
-using static OrleansKv.Redis.Operands;
+using OrleansKv.Redis.Commands.Text;
+using OrleansKv.Redis.Commands.Values;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Types;
 
 /// <summary>Commands that give a whole value another name or database. Its expiry and media type go along.</summary>
 internal static class MoveCommands

@@ -1,4 +1,7 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Text;
+using OrleansKv.Redis.Commands.Values;
+
+namespace OrleansKv.Redis.Commands.Types;
 
 /// <summary>SORT and SORT_RO. ALPHA compares bytes, as Redis does in the C locale.</summary>
 internal static class SortCommand

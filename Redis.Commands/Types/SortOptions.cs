@@ -1,6 +1,6 @@
-using static OrleansKv.Redis.Operands;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Types;
 
 /// <summary>The options of SORT and SORT_RO.</summary>
 internal sealed class SortOptions

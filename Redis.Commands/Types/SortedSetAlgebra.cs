@@ -1,7 +1,9 @@
-using static OrleansKv.Redis.Elements;
-using static OrleansKv.Redis.Operands;
+using OrleansKv.Redis.Commands.Text;
+using OrleansKv.Redis.Commands.Values;
+using static OrleansKv.Redis.Commands.Types.Elements;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Types;
 
 /// <summary>Union, intersection and difference of sorted sets. A plain set's members have the score 1.</summary>
 internal static class SortedSetAlgebra

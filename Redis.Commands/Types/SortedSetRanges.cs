@@ -1,7 +1,9 @@
-using static OrleansKv.Redis.Elements;
-using static OrleansKv.Redis.Operands;
+using OrleansKv.Redis.Commands.Text;
+using OrleansKv.Redis.Commands.Values;
+using static OrleansKv.Redis.Commands.Types.Elements;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Types;
 
 /// <summary>Reads, counts and removes the members of a sorted set that lie between two ranks, scores or names.</summary>
 internal static class SortedSetRanges

@@ -1,4 +1,4 @@
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Values;
 
 /// <summary>An unrolled list: an insert or removal moves one block at most, so a command with many of them is not quadratic.</summary>
 internal sealed class BlockList

@@ -1,4 +1,6 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Text;
+
+namespace OrleansKv.Redis.Commands.Values;
 
 /// <summary>
 /// Bounds the work and the replies of a batch, which holds up the other keys of its vnode. Work is counted in steps of about one

@@ -1,4 +1,4 @@
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Values;
 
 /// <summary>
 /// A hash, list, set or sorted set while a batch runs. It reads entries from the stored bytes, and allocates only for those that change.

@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.CompilerServices;
+using OrleansKv.Redis.Commands.Text;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Values;
 
 /// <summary>In lower case, these are the answers of TYPE.</summary>
 internal enum KeyType

@@ -1,4 +1,4 @@
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Commands.Values;
 
 /// <summary>A key as scripts and commands name it.</summary>
 internal readonly record struct ScriptKey(int Database, byte[] Name)

@@ -1,4 +1,6 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Text;
+
+namespace OrleansKv.Redis.Commands.Values;
 
 /// <summary>A key while a batch runs. Its value is decoded at most once, and encoded at the end.</summary>
 internal sealed class WorkingKey(StoredValue? stored, CommandContext context)

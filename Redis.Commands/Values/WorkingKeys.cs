@@ -1,4 +1,7 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Table;
+using OrleansKv.Redis.Commands.Text;
+
+namespace OrleansKv.Redis.Commands.Values;
 
 /// <summary>Copies of the keys that some commands or one script use. The caller takes their changes, or drops them.</summary>
 /// <param name="read">Called once for each key. It throws to refuse the key.</param>

@@ -1,4 +1,11 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Listener.Keyspace;
+using OrleansKv.Redis.Listener.Pipelines;
+using OrleansKv.Redis.Listener.Protocol;
+using OrleansKv.Redis.Listener.PubSub;
+using OrleansKv.Redis.Listener.Scripts;
+using OrleansKv.Redis.Listener.Server;
+
+namespace OrleansKv.Redis.Listener.Connections;
 
 /// <summary>Checks a command, and hands it to whatever runs it.</summary>
 internal sealed class Dispatcher(

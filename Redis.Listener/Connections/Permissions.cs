@@ -1,8 +1,11 @@
 using System.Text;
 using OrleansKv.Access;
-using OrleansKv.Traffic;
+using OrleansKv.Admission.Gate;
+using OrleansKv.Admission.Queue;
+using OrleansKv.Redis.Listener.Keyspace;
+using OrleansKv.Redis.Listener.Server;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Connections;
 
 /// <summary>The node's own copy of the access keys. It is not cached again, because the store checks no rights of Redis commands.</summary>
 internal interface INodeAccess : IAccessAnswers

@@ -1,7 +1,9 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
+using OrleansKv.Redis.Listener.Pipelines;
+using OrleansKv.Redis.Listener.Protocol;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Connections;
 
 /// <summary>
 /// Serves a connection: reads its commands, and waits where they come faster than they finish. After a lost connection, some clients repeat

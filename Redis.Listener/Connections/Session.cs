@@ -2,9 +2,16 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using OrleansKv.Access;
-using OrleansKv.Traffic;
+using OrleansKv.Admission.Gate;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Admission.Queue;
+using OrleansKv.Redis.Listener.Pipelines;
+using OrleansKv.Redis.Listener.Protocol;
+using OrleansKv.Redis.Listener.PubSub;
+using OrleansKv.Redis.Listener.Server;
+using OrleansKv.Redis.Listener.Transactions;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Connections;
 
 /// <summary>The state of one connection. Its own commands change it, one at a time; other threads only look at it, or close it.</summary>
 internal sealed class Session

@@ -1,9 +1,12 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
-using OrleansKv.Access;
-using OrleansKv.Traffic;
+using OrleansKv.Admission.Gate;
+using OrleansKv.Admission.Load;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Redis.Listener.Pipelines;
+using OrleansKv.Redis.Listener.Server;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Connections;
 
 /// <summary>The node's open connections, and the limits that time or their sum decide.</summary>
 internal sealed class Sessions(

@@ -6,9 +6,11 @@ using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
+using OrleansKv.Redis.Listener.Connections;
+using OrleansKv.Redis.Listener.Pipelines;
 using OrleansKv.Security;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Hosting;
 
 /// <summary>Sets TLS up as on the host's other ports.</summary>
 internal delegate void TlsSetup(HttpsConnectionAdapterOptions https, RenewedCertificate? certificate);

@@ -1,8 +1,15 @@
 using System.Runtime.CompilerServices;
 using OrleansKv.Logging;
+using OrleansKv.Redis.Listener.Connections;
+using OrleansKv.Redis.Listener.Keyspace;
+using OrleansKv.Redis.Listener.Pipelines;
+using OrleansKv.Redis.Listener.PubSub;
+using OrleansKv.Redis.Listener.Scripts;
+using OrleansKv.Redis.Listener.Server;
+using OrleansKv.Redis.Listener.Transactions;
 using OrleansKv.Traffic;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Hosting;
 
 internal static class RedisServices
 {

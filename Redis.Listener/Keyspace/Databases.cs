@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using OrleansKv.Coordination;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Keyspace;
 
 /// <summary>
 /// The buckets of the databases. A bucket stays linearizable even after a drop, so each is checked once. Database 0 is created at the

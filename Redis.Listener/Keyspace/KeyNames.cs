@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Keyspace;
 
 /// <summary>
 /// Maps Redis keys, which are any bytes, to store keys, which are non-empty text. A byte that is not part of valid UTF-8 becomes a

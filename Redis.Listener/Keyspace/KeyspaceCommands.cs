@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using System.Text;
+using OrleansKv.Admission.Queue;
 using OrleansKv.Coordination;
-using OrleansKv.Traffic;
+using OrleansKv.Redis.Listener.Server;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Keyspace;
 
 /// <summary>SCAN, KEYS, DBSIZE, RANDOMKEY, FLUSHDB and FLUSHALL. The caller has checked the rights.</summary>
 internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains, ICommandRunner commands, RedisOptions options)

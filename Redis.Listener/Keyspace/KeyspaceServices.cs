@@ -1,4 +1,4 @@
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Keyspace;
 
 internal static class KeyspaceServices
 {

@@ -1,7 +1,7 @@
 using System.Globalization;
-using static OrleansKv.Redis.Operands;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Keyspace;
 
 /// <summary>The arguments of SCAN. A null pattern or type lets every key pass.</summary>
 internal sealed record ScanArguments(long Cursor, int Count = 10, byte[]? Pattern = null, byte[]? Type = null)

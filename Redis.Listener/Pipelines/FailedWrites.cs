@@ -1,8 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
-using static OrleansKv.Redis.Operands;
+using OrleansKv.Redis.Listener.Connections;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Pipelines;
 
 /// <summary>Which commands and replies count for a <see cref="WriteBarrier"/>.</summary>
 internal static class FailedWrites

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using OrleansKv.Transactions;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Pipelines;
 
 /// <summary>Commands that run as one atomic step of the store, on one key or on several.</summary>
 /// <param name="Commands">Commands on keys, and scripts.</param>

@@ -1,6 +1,6 @@
 using OrleansKv.Transactions;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Pipelines;
 
 /// <summary>
 /// Runs one connection's commands. Work runs when it is the first in the queues of all its keys, and its <see cref="PipelineOrder"/> does

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
+using OrleansKv.Admission.Queue;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.Redis.Listener.Keyspace;
 using OrleansKv.Replicas;
-using OrleansKv.Traffic;
 using OrleansKv.Transactions;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Pipelines;
 
 /// <summary>A batch's <see cref="TransactionPlan"/>, on the keys of databases.</summary>
 internal sealed record KeysPlan((ScriptKey Key, ImmutableArray<RegisterOperation> Steps)[] Keys, KeyBatch Batch)

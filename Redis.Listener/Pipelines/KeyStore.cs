@@ -1,11 +1,12 @@
 using System.Runtime.CompilerServices;
-using OrleansKv.Access;
+using OrleansKv.Admission.Load;
+using OrleansKv.Admission.Queue;
 using OrleansKv.Coordination;
+using OrleansKv.Redis.Listener.Keyspace;
 using OrleansKv.Replicas;
-using OrleansKv.Traffic;
 using OrleansKv.Transactions;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Pipelines;
 
 /// <summary>Runs commands on keys. Every failure is a result.</summary>
 internal interface IKeyStore

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Pipelines;
 
 internal delegate int RangeOfKey(ObjectKey key);
 

@@ -1,4 +1,4 @@
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Pipelines;
 
 /// <summary>RESP does not mark the end of a pipeline. A client has reached it when it falls silent between two commands.</summary>
 internal sealed class PipelineEnd(TimeSpan gap, TimeProvider time)

@@ -10,7 +10,7 @@
 // 4. Work waits only for earlier work of its connection, so the queues cannot deadlock.
 // 5. In strict order, once a write has failed for a fault or a limit of the store, no later write of that pipeline runs.
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Pipelines;
 
 /// <summary>
 /// The order of one connection's work across keys. It holds work back until the earlier work that it must not overtake has finished.

@@ -1,4 +1,6 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Listener.Protocol;
+
+namespace OrleansKv.Redis.Listener.Pipelines;
 
 /// <summary>One command, or one transaction, that waits in <see cref="KeyQueues"/>. It has a place in the queue of each key.</summary>
 /// <param name="batch">What to run.</param>

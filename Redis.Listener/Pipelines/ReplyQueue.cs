@@ -1,7 +1,8 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using OrleansKv.Redis.Listener.Protocol;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Pipelines;
 
 /// <summary>
 /// Sends a connection's replies in the order of its commands, in whichever order they finish. Adding never waits for the client, because

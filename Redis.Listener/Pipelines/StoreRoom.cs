@@ -2,7 +2,7 @@ using System.Threading.RateLimiting;
 using OrleansKv.Replicas;
 using OrleansKv.Transactions;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Pipelines;
 
 /// <summary>
 /// Bounds the memory of running batches. A short command can have a huge reply, so a batch runs only within the bytes that it has reserved.

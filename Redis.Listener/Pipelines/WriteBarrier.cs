@@ -1,6 +1,7 @@
-using static OrleansKv.Redis.Operands;
+using OrleansKv.Redis.Listener.Connections;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Pipelines;
 
 /// <summary>
 /// Makes WAIT fail after a write of its connection has failed, and refuses the writes in the rest of that pipeline. Replies are held back

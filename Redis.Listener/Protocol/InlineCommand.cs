@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Protocol;
 
 /// <summary>A command as a person types it: words on a line, with quotes around those that have spaces.</summary>
 internal static class InlineCommand

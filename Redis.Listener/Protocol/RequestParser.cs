@@ -1,4 +1,6 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Types;
+
+namespace OrleansKv.Redis.Listener.Protocol;
 
 /// <summary>
 /// Reads commands from a connection's bytes, in pieces of any size. It reads no byte again, and takes memory as bytes arrive, not as

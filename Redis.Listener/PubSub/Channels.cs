@@ -1,6 +1,7 @@
 using System.Text;
+using OrleansKv.Redis.Listener.Scripts;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.PubSub;
 
 /// <summary>PUBLISH and PUBSUB. Every node runs the command for its own subscribers, and this one adds up the answers.</summary>
 internal sealed class Channels

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.PubSub;
 
 /// <summary>The three namespaces of subscriptions.</summary>
 internal enum ChannelKind

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.PubSub;
 
 /// <summary>The subscriptions of one connection.</summary>
 /// <param name="table">Those of the node.</param>

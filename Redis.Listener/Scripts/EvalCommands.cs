@@ -1,4 +1,8 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Listener.Connections;
+using OrleansKv.Redis.Listener.Pipelines;
+using OrleansKv.Redis.Listener.PubSub;
+
+namespace OrleansKv.Redis.Listener.Scripts;
 
 /// <summary>A script that is to run on keys as a command, or one that has ended without a key.</summary>
 internal sealed record PreparedScript(byte[]? Reply, ParsedCommand? Command = null)

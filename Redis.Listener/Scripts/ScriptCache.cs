@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text;
 using OrleansKv.Coordination;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Scripts;
 
 /// <summary>
 /// The cluster's scripts by their SHA-1. They are stored in a fixed number of slots, and each node keeps those in memory that it has used

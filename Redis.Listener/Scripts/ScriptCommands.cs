@@ -1,4 +1,8 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Listener.Connections;
+using OrleansKv.Redis.Listener.Pipelines;
+using OrleansKv.Redis.Listener.Server;
+
+namespace OrleansKv.Redis.Listener.Scripts;
 
 /// <summary>SCRIPT and its subcommands.</summary>
 internal sealed class ScriptCommands(

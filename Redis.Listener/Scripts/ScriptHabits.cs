@@ -1,4 +1,7 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Listener.Keyspace;
+using OrleansKv.Redis.Listener.Pipelines;
+
+namespace OrleansKv.Redis.Listener.Scripts;
 
 /// <summary>The most that a script has used lately.</summary>
 internal enum ScriptHabit { Unknown, OneKey, DeclaredKeys, UndeclaredKeys }

@@ -1,4 +1,8 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Listener.Pipelines;
+using OrleansKv.Redis.Listener.PubSub;
+using OrleansKv.Redis.Listener.Transactions;
+
+namespace OrleansKv.Redis.Listener.Scripts;
 
 /// <summary>Whether all nodes know <see cref="CommandBatch.IsTransaction"/>.</summary>
 internal delegate bool ProposersAbort();

@@ -1,6 +1,7 @@
 using System.Threading.RateLimiting;
+using OrleansKv.Redis.Listener.Pipelines;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Scripts;
 
 /// <summary>Where longer scripts wait for their turn. Here they hold no key, and none of the room that other commands need.</summary>
 internal sealed class ScriptLanes(NodeLimits limits, TimeProvider time) : IDisposable

@@ -1,7 +1,7 @@
 using System.Text;
 using OrleansKv.Coordination;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Scripts;
 
 /// <summary>
 /// A linearizable record with a generation, and its newest scripts: so many, and as many KiB. The newest of all fits whatever its size.

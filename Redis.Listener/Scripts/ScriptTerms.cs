@@ -1,7 +1,8 @@
 using System.Text;
 using OrleansKv.Coordination;
+using OrleansKv.Redis.Listener.Pipelines;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Scripts;
 
 /// <summary>The effort and the ban of a batch's next attempt. All its scripts have those of the first.</summary>
 internal static class ScriptTerms

@@ -1,7 +1,8 @@
 using System.Text;
-using static OrleansKv.Redis.Operands;
+using OrleansKv.Redis.Listener.Connections;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Server;
 
 /// <summary>The subcommands of CLIENT. They see the connections of this node only.</summary>
 internal sealed class ClientCommands(Sessions sessions, TimeProvider time)

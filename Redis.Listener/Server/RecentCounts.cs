@@ -1,4 +1,6 @@
-namespace OrleansKv.Redis;
+using OrleansKv.Redis.Listener.Pipelines;
+
+namespace OrleansKv.Redis.Listener.Server;
 
 /// <summary>A database's keys, and how many of them have an expiry.</summary>
 internal readonly record struct KeyCount(int Database, long Keys, long Expiring);

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
+using OrleansKv.Redis.Listener.Pipelines;
 using OrleansKv.Traffic;
-using static OrleansKv.Redis.Operands;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Server;
 
 /// <summary>
 /// Counts the commands that Redis would have run, and this node has refused. Many libraries swallow such an error, so the operator must

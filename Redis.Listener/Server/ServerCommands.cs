@@ -1,9 +1,14 @@
-using OrleansKv.Audit;
+using OrleansKv.Admission.Gate;
+using OrleansKv.Admission.Queue;
 using OrleansKv.Coordination;
-using OrleansKv.Traffic;
-using static OrleansKv.Redis.Operands;
+using OrleansKv.Redis.Listener.Connections;
+using OrleansKv.Redis.Listener.Keyspace;
+using OrleansKv.Redis.Listener.Pipelines;
+using OrleansKv.Redis.Listener.PubSub;
+using OrleansKv.Redis.Listener.Scripts;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Server;
 
 /// <summary>How many nodes the ring has now.</summary>
 internal delegate int RingSize();

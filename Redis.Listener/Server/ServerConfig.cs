@@ -1,9 +1,12 @@
 using System.Text;
-using OrleansKv.Traffic;
+using OrleansKv.Admission.Load;
+using OrleansKv.Redis.Listener.Connections;
+using OrleansKv.Redis.Listener.Keyspace;
+using OrleansKv.Redis.Listener.Pipelines;
 using OrleansKv.Usage;
-using static OrleansKv.Redis.Operands;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Server;
 
 /// <summary>CONFIG GET and CONFIG SET. Neither changes a setting.</summary>
 internal sealed class ServerConfig(NodeLimits limits, RedisOptions options, Databases databases, IEvictionFigures eviction)

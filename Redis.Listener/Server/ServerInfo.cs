@@ -1,10 +1,14 @@
 using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
+using OrleansKv.Redis.Listener.Connections;
+using OrleansKv.Redis.Listener.Keyspace;
+using OrleansKv.Redis.Listener.Pipelines;
+using OrleansKv.Redis.Listener.Scripts;
 using OrleansKv.Usage;
-using static OrleansKv.Redis.Operands;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Server;
 
 /// <summary>INFO. A figure that the node does not have is left out.</summary>
 internal sealed class ServerInfo(

@@ -1,9 +1,13 @@
 using System.Text;
 using OrleansKv.Access;
+using OrleansKv.Admission.Load;
+using OrleansKv.Admission.Queue;
+using OrleansKv.Redis.Listener.Connections;
+using OrleansKv.Redis.Listener.Keyspace;
 using OrleansKv.Traffic;
-using static OrleansKv.Redis.Operands;
+using static OrleansKv.Redis.Commands.Text.Operands;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Server;
 
 /// <summary>SLOWLOG, from the node's record of slow requests. That has no values, and has the requests of the other doors too.</summary>
 internal sealed class SlowLog(AdmissionControl admission, Databases databases)

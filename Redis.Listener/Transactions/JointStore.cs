@@ -1,9 +1,12 @@
 using System.Collections.Immutable;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.Redis.Listener.Pipelines;
+using OrleansKv.Redis.Listener.PubSub;
+using OrleansKv.Redis.Listener.Scripts;
 using OrleansKv.Transactions;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Transactions;
 
 /// <summary>
 /// Runs a <see cref="KeyBatch"/>. Unless that can be split, the listener locks and reads the keys, runs the commands, and commits their

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using OrleansKv.Consensus;
+using OrleansKv.Redis.Listener.Pipelines;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Transactions;
 
 /// <summary>A batch in which no data flows between keys. Each key's proposer runs its own commands, so no value has to travel.</summary>
 internal sealed class SplitBatch(KeyBatch batch)

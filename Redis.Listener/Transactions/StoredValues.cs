@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 using OrleansKv.Consensus;
 using OrleansKv.Versioning;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Transactions;
 
 /// <summary>Makes a value's content, with the store's checksum.</summary>
 internal delegate ValueContent MakeContent(ImmutableArray<byte> value, string? mediaType, long? expiresAt);

@@ -1,6 +1,11 @@
 using OrleansKv.Coordination;
+using OrleansKv.Redis.Listener.Connections;
+using OrleansKv.Redis.Listener.Pipelines;
+using OrleansKv.Redis.Listener.Protocol;
+using OrleansKv.Redis.Listener.Scripts;
+using OrleansKv.Redis.Listener.Server;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Redis.Listener.Transactions;
 
 /// <summary>
 /// A connection's WATCH and MULTI. The commands on keys run as one atomic batch. Those without a key run after it, and only if it ran.

@@ -2,12 +2,13 @@ using System.CommandLine.Parsing;
 using System.ComponentModel;
 using System.Runtime.InteropServices;
 using OrleansKv.Client.Api;
-using OrleansKv.Silo;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Processes;
+using OrleansKv.Commands.Up;
 using OrleansKv.Storage.Files;
 
-namespace OrleansKv.Tool;
+namespace OrleansKv.Tool.Cluster;
 
 /// <summary><c>kv cluster</c>: nodes and a front door as processes of their own.</summary>
 internal static class ClusterCommand

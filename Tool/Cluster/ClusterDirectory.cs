@@ -1,8 +1,8 @@
-using OrleansKv.Silo;
-using OrleansKv.Silo.Up;
-using static OrleansKv.Tool.ShellFiles;
+using OrleansKv.Commands.Processes;
+using OrleansKv.Node;
+using static OrleansKv.Tool.Cluster.ShellFiles;
 
-namespace OrleansKv.Tool;
+namespace OrleansKv.Tool.Cluster;
 
 /// <summary>Options of <c>up</c>. <c>Postgres</c> is a connection string, or empty for seeds. <c>Silo</c> is a program.</summary>
 internal sealed record ClusterSettings(

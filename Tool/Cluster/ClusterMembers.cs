@@ -1,12 +1,13 @@
 using System.Net.Http.Json;
-using OrleansKv.Silo;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Access;
-using OrleansKv.Silo.Data.Status;
-using OrleansKv.Silo.Plans;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Access;
+using OrleansKv.Commands.Data.Status;
+using OrleansKv.Commands.Plans;
+using OrleansKv.Commands.Processes;
+using OrleansKv.Commands.Up;
 
-namespace OrleansKv.Tool;
+namespace OrleansKv.Tool.Cluster;
 
 /// <summary>Adds a node to a running cluster, or removes it.</summary>
 internal sealed class ClusterMembers(LocalCluster cluster, string name, TextWriter output)

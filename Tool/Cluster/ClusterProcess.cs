@@ -1,10 +1,10 @@
 using System.Runtime.InteropServices;
-using OrleansKv.Silo;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Up;
-using static OrleansKv.Tool.ShellFiles;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Processes;
+using OrleansKv.Node;
+using static OrleansKv.Tool.Cluster.ShellFiles;
 
-namespace OrleansKv.Tool;
+namespace OrleansKv.Tool.Cluster;
 
 /// <summary>
 /// A process that outlives the command that starts it. Its state is in files: NAME.command, NAME.env, NAME.log, NAME.pid, and NAME.exit

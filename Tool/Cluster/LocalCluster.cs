@@ -1,8 +1,10 @@
-using OrleansKv.Silo;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Processes;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node;
 
-namespace OrleansKv.Tool;
+namespace OrleansKv.Tool.Cluster;
 
 /// <summary>Starts, supervises and stops the processes of <c>kv cluster</c>.</summary>
 internal sealed class LocalCluster(string data, TextWriter output, TextWriter error)

@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Processes;
 using OrleansKv.Storage.Files;
-using static OrleansKv.Tool.ShellFiles;
+using static OrleansKv.Tool.Cluster.ShellFiles;
 
-namespace OrleansKv.Tool;
+namespace OrleansKv.Tool.Cluster;
 
 /// <summary>A PostgreSQL server in a cluster's directory. It listens on loopback, with a random password.</summary>
 internal sealed class OwnPostgres(string data)

@@ -1,8 +1,8 @@
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Plans;
 using OrleansKv.Ring;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Plans;
 
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill;
 
 /// <summary>Changes the ring as an operator does: starts the nodes that come, makes a plan, commits it, and looks at it until it is done.</summary>
 internal sealed class ChangeControl(ClusterControl control, PlanClient plans, TimeSpan patience)

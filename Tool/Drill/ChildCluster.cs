@@ -1,7 +1,8 @@
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Processes;
+using OrleansKv.Node.Stores;
 
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill;
 
 /// <summary>
 /// A cluster of <c>kv up</c> in a process of its own: load that shares the nodes' process would take their threads. It stops when this process ends, however that comes about.

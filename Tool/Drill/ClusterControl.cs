@@ -1,8 +1,8 @@
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Status;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Status;
+using OrleansKv.Commands.Up;
 
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill;
 
 /// <summary>What an operator does and sees: the loopback control of <c>kv up</c>, and the cluster's view of itself.</summary>
 internal sealed class ClusterControl(HttpClient http)

@@ -1,10 +1,12 @@
 using System.Runtime.InteropServices;
-using OrleansKv.Silo;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Up;
-using static OrleansKv.Silo.Symbols;
+using OrleansKv.Commands;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Processes;
+using OrleansKv.Commands.Up;
+using OrleansKv.Tool.Drill.Consensus;
+using static OrleansKv.Commands.Symbols;
 
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill;
 
 /// <summary><c>kv drill</c>: a cluster under load, whose nodes fail one after the other, or whose ring changes.</summary>
 internal static class DrillCommand

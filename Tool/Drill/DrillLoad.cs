@@ -1,6 +1,6 @@
 using OrleansKv.Client.Api.Coordinators;
 
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill;
 
 /// <summary>
 /// The load: each connection has one request under way at a time, and keys that nobody else writes. Three of four requests are writes, to random ones of its last few keys. So are reads, but for half of the

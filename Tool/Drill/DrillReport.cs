@@ -1,6 +1,6 @@
 using static System.FormattableString;
 
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill;
 
 /// <summary>What a drill came to.</summary>
 /// <param name="Steps">Each step's figures, those of the reading back last.</param>

@@ -1,7 +1,7 @@
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Plans;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Plans;
 
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill;
 
 /// <summary>One drill against a cluster that runs already: the story under load, the settling, the reading back.</summary>
 /// <remarks>The load has a client of its own, with as many connections as it needs.</remarks>

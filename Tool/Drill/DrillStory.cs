@@ -1,7 +1,7 @@
-using OrleansKv.Silo.Plans;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Plans;
+using OrleansKv.Commands.Up;
 
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill;
 
 /// <summary>The script of a drill.</summary>
 internal static class DrillStory

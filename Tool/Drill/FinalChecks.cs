@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill;
 
 /// <summary>Compares the replicas of all keys, again and again until all are equal. Without load, replicas that are equal stay so.</summary>
 internal sealed class ReplicaComparison(IEnumerable<string> keys, Func<string, CancellationToken, Task<bool>> isEqual)

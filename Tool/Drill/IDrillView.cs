@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill;
 
 /// <summary>Shows a drill to a person. Called by one thread at a time.</summary>
 internal interface IDrillView

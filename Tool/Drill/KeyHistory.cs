@@ -1,4 +1,4 @@
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill;
 
 /// <summary>
 /// What the only writer of a key knows of it. Each write carries the context of the last acknowledged one, so it replaces that and all before it; a write that was not acknowledged

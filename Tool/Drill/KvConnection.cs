@@ -1,7 +1,7 @@
 using System.Text;
-using OrleansKv.Silo.Data;
+using OrleansKv.Commands.Data;
 
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill;
 
 /// <summary>
 /// Puts and gets over HTTP. A request whose entry node went away before it was answered is sent again, to the next node, as a load balancer or a client's library would do when

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill;
 
 /// <summary>What was measured in one step. Safe for all threads.</summary>
 /// <param name="name">The step.</param>

@@ -3,7 +3,7 @@ using System.Diagnostics;
 using System.Security.Cryptography;
 using OrleansKv.Benchmarks.Peers;
 using OrleansKv.Benchmarks.Size;
-using OrleansKv.Silo;
+using OrleansKv.Commands;
 
 namespace OrleansKv.Benchmarks;
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using System.Security.Cryptography;
 using OrleansKv.Benchmarks.Peers;
-using OrleansKv.Silo;
+using OrleansKv.Commands;
 
 namespace OrleansKv.Benchmarks;
 

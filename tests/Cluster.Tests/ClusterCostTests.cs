@@ -1,10 +1,10 @@
 using System.Globalization;
-using System.Text.RegularExpressions;
-using OrleansKv.Client;
 using System.Net;
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
+using OrleansKv.Client;
 
 namespace OrleansKv.Cluster;
 

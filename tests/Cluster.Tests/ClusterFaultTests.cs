@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using OrleansKv.Tool;
+using OrleansKv.Tool.Cluster;
 
 namespace OrleansKv.Cluster;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
-using OrleansKv.Drill;
+using OrleansKv.Tool.Drill;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Cluster;

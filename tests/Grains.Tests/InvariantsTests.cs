@@ -1,3 +1,5 @@
+using OrleansKv.Primitives;
+
 namespace OrleansKv;
 
 public sealed class InvariantsTests

@@ -69,7 +69,9 @@ public sealed class LayerTests
 
     private static string FolderOf(string file) => file[..file.LastIndexOf('/')];
 
-    private static List<SyntaxTree> Trees => field ??= ParseAll();
+    private static List<SyntaxTree> AllTrees => field ??= ParseAll();
+
+    private static List<SyntaxTree> Trees => field ??= AllTrees.FindAll(static tree => tree.FilePath != "GlobalUsings.cs");
 
     private static SyntaxTree Parse(string text, string path) => CSharpSyntaxTree.ParseText(text, new(LanguageVersion.Preview), path);
 
@@ -86,7 +88,7 @@ public sealed class LayerTests
             .Where(static path => Path.GetFileName(path) is not ("OrleansKv.Grains.dll" or "OrleansKv.Grains.Tests.dll"))
             .Select(static path => MetadataReference.CreateFromFile(path));
         var usings = Parse(string.Concat(Usings.Split(' ').Select(static name => $"global using {name};")), "");
-        var compilation = CSharpCompilation.Create("OrleansKv.Grains", [usings, .. Trees], references);
+        var compilation = CSharpCompilation.Create("OrleansKv.Grains", [usings, .. AllTrees], references);
         // To resolve a name is slow, so only those count that another folder declares.
         var declarers = Trees.SelectMany(static tree => tree.GetRoot().DescendantNodes()).ToLookup(
             static node => node switch

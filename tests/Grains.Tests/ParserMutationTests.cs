@@ -1,7 +1,8 @@
 using System.Text;
-using OrleansKv.DataTypes;
-using OrleansKv.Listing;
+using OrleansKv.Primitives.Crdts;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
+using OrleansKv.Services.Listing;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;

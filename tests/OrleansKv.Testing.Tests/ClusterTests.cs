@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using OrleansKv.Client;
+using OrleansKv.Coordination;
 
 namespace OrleansKv.Testing;
 
@@ -130,7 +131,7 @@ public sealed class ClusterTests
             Assert.StartsWith($"KvTestClusterOptions.Nodes is {nodes};", Assert.Throws<ArgumentException>(options.Validate).Message);
     }
 
-    internal static Coordination.QuorumSize All { get; } = new(Coordination.QuorumKind.All, 0);
+    internal static QuorumSize All { get; } = new(QuorumKind.All, 0);
 
-    internal static Coordination.QuorumSize One { get; } = new(Coordination.QuorumKind.One, 0);
+    internal static QuorumSize One { get; } = new(QuorumKind.One, 0);
 }

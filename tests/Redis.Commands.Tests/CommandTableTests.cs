@@ -1,3 +1,5 @@
+using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Commands.Table;
 using OrleansKv.Redis.Differential;
 
 namespace OrleansKv.Redis;

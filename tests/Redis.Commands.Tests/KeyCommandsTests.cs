@@ -1,4 +1,7 @@
 using System.Text;
+using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Commands.Text;
+using OrleansKv.Redis.Commands.Values;
 using OrleansKv.Redis.Differential;
 
 namespace OrleansKv.Redis;

@@ -1,3 +1,5 @@
+using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Commands.Scripts;
 using OrleansKv.Redis.Differential;
 using static OrleansKv.Redis.ScriptTests;
 

@@ -1,3 +1,7 @@
+using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Commands.Scripts;
+using OrleansKv.Redis.Commands.Table;
+using OrleansKv.Redis.Commands.Values;
 using OrleansKv.Redis.Differential;
 
 namespace OrleansKv.Redis;

@@ -1,3 +1,8 @@
+using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Commands.Scripts;
+using OrleansKv.Redis.Commands.Table;
+using OrleansKv.Redis.Commands.Values;
+
 namespace OrleansKv.Redis;
 
 /// <summary>Stands for the listener and the store: gives a batch only the keys that it asks for, and keeps its changes.</summary>

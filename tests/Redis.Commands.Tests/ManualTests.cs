@@ -1,4 +1,5 @@
 using OrleansKv.Infra;
+using OrleansKv.Redis.Commands.Table;
 
 namespace OrleansKv.Redis;
 

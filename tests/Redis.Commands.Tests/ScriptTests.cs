@@ -1,4 +1,7 @@
 using System.Text;
+using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Scripts;
 using OrleansKv.Redis.Differential;
 
 namespace OrleansKv.Redis;
@@ -78,7 +81,7 @@ public sealed class ScriptTests
     [InlineData("local function f() string.gsub('a', 'a', f) end f()")]
     public void Endless_recursion_changes_nothing(string code)
     {
-        var call = Call($"redis.call('incr', 'k') {code}") with { Limits = Lua.LuaLimits.Default };
+        var call = Call($"redis.call('incr', 'k') {code}") with { Limits = LuaLimits.Default };
         Assert.EndsWith($"stack overflow.{Stopped} :0", string.Join(' ', Run(call.ToCommand(), CommandOf("EXISTS", "k"))));
     }
 

@@ -1,4 +1,5 @@
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 
 namespace OrleansKv.Redis;
 

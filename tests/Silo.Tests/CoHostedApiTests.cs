@@ -8,10 +8,10 @@ using Microsoft.Extensions.Hosting;
 using OrleansKv.Client;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Hosting;
+using OrleansKv.Commands.Up;
 using OrleansKv.Hosting;
-using OrleansKv.Silo.Nodes;
-using OrleansKv.Silo.Seeds;
-using OrleansKv.Silo.Up;
+using OrleansKv.Node.Hosting;
+using OrleansKv.Node.Seeds;
 
 namespace OrleansKv.Silo;
 

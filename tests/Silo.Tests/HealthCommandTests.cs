@@ -1,5 +1,6 @@
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 using OrleansKv.Silo.Export;
-using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo;
 

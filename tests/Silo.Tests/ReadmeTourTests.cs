@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using OrleansKv.Commands.Up;
 using OrleansKv.Infra;
-using OrleansKv.Silo.Up;
+using OrleansKv.Node.Stores;
 
 namespace OrleansKv.Silo;
 

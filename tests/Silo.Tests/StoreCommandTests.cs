@@ -1,3 +1,4 @@
+using OrleansKv.Commands.Up;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo;

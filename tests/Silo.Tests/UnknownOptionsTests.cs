@@ -1,3 +1,5 @@
+using OrleansKv.Commands;
+
 namespace OrleansKv.Silo;
 
 public sealed class UnknownOptionsTests

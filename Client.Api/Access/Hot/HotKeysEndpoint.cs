@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using OrleansKv.Access;
+using OrleansKv.Admission.Load;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
 

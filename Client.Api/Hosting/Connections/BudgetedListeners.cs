@@ -1,9 +1,9 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
+using OrleansKv.Admission.Memory;
 using OrleansKv.Client.Api.Access;
-using OrleansKv.Traffic;
 
-namespace OrleansKv.Client.Api.Hosting;
+namespace OrleansKv.Client.Api.Hosting.Connections;
 
 /// <summary>
 /// Puts the listeners of Kestrel and Orleans under the <see cref="ConnectionBudget"/>. Middleware would be too late: both accept any

@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 
-namespace OrleansKv.Client.Api.Hosting;
+namespace OrleansKv.Client.Api.Hosting.Connections;
 
 /// <summary>
 /// Keeps the incoming connections of all ports from taking the file handles that the store, the runtime and calls to other nodes need.

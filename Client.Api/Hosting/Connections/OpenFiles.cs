@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace OrleansKv.Client.Api.Hosting;
+namespace OrleansKv.Client.Api.Hosting.Connections;
 
 /// <summary>The file handles of this process on Unix. Sockets count too.</summary>
 internal static class OpenFiles

@@ -2,9 +2,9 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
-using OrleansKv.Traffic;
+using OrleansKv.Admission.Memory;
 
-namespace OrleansKv.Client.Api.Hosting;
+namespace OrleansKv.Client.Api.Hosting.Connections;
 
 /// <summary>
 /// The input of an HTTP connection. It charges what arrives while no request runs, because the web server keeps a request's line and

@@ -1,4 +1,6 @@
-namespace OrleansKv.Silo.Backup;
+using OrleansKv.Node;
+
+namespace OrleansKv.Commands.Backup.Repositories;
 
 /// <summary>
 /// Makes sure that an increment builds on streams that can be restored. A command reads them all before its first increment. One that

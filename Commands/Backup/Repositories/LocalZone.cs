@@ -1,4 +1,4 @@
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup.Repositories;
 
 /// <summary>The zone that <c>date</c> goes by. .NET knows only zone files, and silently takes any other value of TZ for UTC.</summary>
 internal static partial class LocalZone

@@ -1,6 +1,6 @@
-using OrleansKv.Silo.Data;
+using OrleansKv.Commands.Data;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup.Repositories;
 
 /// <summary>The times of restore points, as people type and read them.</summary>
 internal static partial class PointTime

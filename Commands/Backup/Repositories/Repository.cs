@@ -1,9 +1,10 @@
 using OrleansKv.AntiEntropy;
-using OrleansKv.Silo.Data;
+using OrleansKv.Commands.Data;
+using OrleansKv.Primitives.Versioning;
+using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup.Repositories;
 
 /// <summary>
 /// A directory of restore points. Each has two files, which never change: a backup stream, and a <see cref="StoredPoint"/>.

@@ -1,11 +1,12 @@
 using OrleansKv.Backup;
 using OrleansKv.Client.Api.Hosting;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Plans;
 using OrleansKv.Coordination;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Plans;
+using OrleansKv.Services.Backup;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup.Repositories;
 
 /// <summary>What <c>kv backup</c> does with a repository. Each method returns the exit code.</summary>
 internal sealed class RepositoryCommand(Repository repository, TextWriter output, ProgressLine progress, TimeSpan patience)

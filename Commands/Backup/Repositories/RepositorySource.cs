@@ -1,7 +1,7 @@
-using OrleansKv.Backup;
-using OrleansKv.Silo.Data;
+using OrleansKv.Commands.Data;
+using OrleansKv.Services.Backup;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup.Repositories;
 
 /// <summary>A repository's last point up to a time; with null, its last point.</summary>
 internal sealed class RepositorySource(Repository repository, DateTimeOffset? at, ClusterTime clock, RestoreSelection selection)

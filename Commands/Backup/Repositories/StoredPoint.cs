@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace OrleansKv.Silo.Backup;
+namespace OrleansKv.Commands.Backup.Repositories;
 
 /// <summary>
 /// A restore point of a repository. It is stored beside its backup stream, as a line of JSON and a line with the SHA-256 of that. All of

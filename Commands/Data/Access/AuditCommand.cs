@@ -1,10 +1,10 @@
 using OrleansKv.Audit;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Cluster;
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Data.Status;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Data.Status;
 
-namespace OrleansKv.Silo.Data.Access;
+namespace OrleansKv.Commands.Data.Access;
 
 /// <summary><c>kv audit</c>: who has changed the cluster.</summary>
 internal static class AuditCommand

@@ -1,9 +1,9 @@
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Access.Hot;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
 using Spectre.Console;
 
-namespace OrleansKv.Silo.Data.Access;
+namespace OrleansKv.Commands.Data.Access;
 
 /// <summary><c>kv hot</c>: the keys that are requested most at a front door.</summary>
 internal static class HotCommand

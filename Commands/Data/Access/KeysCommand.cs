@@ -1,11 +1,11 @@
 using OrleansKv.Access;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Access.Keys;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Coordination;
-using OrleansKv.Silo.Data.Screen;
 using Spectre.Console;
 
-namespace OrleansKv.Silo.Data.Access;
+namespace OrleansKv.Commands.Data.Access;
 
 /// <summary><c>kv keys</c>: makes, lists, limits and withdraws access keys.</summary>
 internal static class KeysCommand

@@ -1,6 +1,6 @@
 using OrleansKv.Access;
 
-namespace OrleansKv.Silo.Data.Access;
+namespace OrleansKv.Commands.Data.Access;
 
 /// <summary>
 /// The access key that commands send: that of a file, or of a variable. It is no argument itself, because all users of a machine can read

@@ -2,13 +2,13 @@ using System.Text.Json.Nodes;
 using OrleansKv.Client;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Buckets;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Plans;
 using OrleansKv.Coordination;
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Plans;
 using Spectre.Console;
 using BucketDocument = OrleansKv.Client.Api.Buckets.BucketDocument;
 
-namespace OrleansKv.Silo.Data.Buckets;
+namespace OrleansKv.Commands.Data.Buckets;
 
 /// <summary><c>kv bucket</c>: shows a bucket's properties, or changes some.</summary>
 internal static class BucketCommand

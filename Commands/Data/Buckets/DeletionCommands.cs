@@ -2,12 +2,12 @@ using OrleansKv.Client;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Http;
 using OrleansKv.Client.Requests;
+using OrleansKv.Commands.Backup;
+using OrleansKv.Commands.Data.Replication;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Replication;
-using OrleansKv.Silo.Backup;
-using OrleansKv.Silo.Data.Replication;
-using OrleansKv.Silo.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Buckets;
+namespace OrleansKv.Commands.Data.Buckets;
 
 /// <summary><c>kv empty</c>, <c>delete-prefix</c> and <c>drop</c> are apart, so that a missing argument never widens a deletion.</summary>
 internal static class DeletionCommands

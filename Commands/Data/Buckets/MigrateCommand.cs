@@ -1,10 +1,10 @@
 using OrleansKv.Client;
 using OrleansKv.Client.Buckets;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Coordination;
 using OrleansKv.GrainStorage.States;
-using OrleansKv.Silo.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Buckets;
+namespace OrleansKv.Commands.Data.Buckets;
 
 /// <summary>
 /// <c>kv migrate-grain-state</c>: copies states to a linearizable bucket, and never changes the source. Each copy has its revision as its

@@ -1,8 +1,8 @@
 using OrleansKv.Client;
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Plans;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Plans;
 
-namespace OrleansKv.Silo.Data.Buckets;
+namespace OrleansKv.Commands.Data.Buckets;
 
 /// <summary>The keys and bytes of buckets, as <c>kv ls</c> shows them.</summary>
 internal static class UsageList

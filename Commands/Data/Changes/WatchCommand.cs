@@ -1,9 +1,9 @@
 using OrleansKv.Client;
 using OrleansKv.Client.Api.Hosting;
-using OrleansKv.Silo.Data.Objects;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Objects;
+using OrleansKv.Commands.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Changes;
+namespace OrleansKv.Commands.Data.Changes;
 
 /// <summary><c>kv watch</c>: prints a line for each change of a bucket.</summary>
 internal sealed class WatchCommand(DataConsole console, bool isJson)

@@ -3,12 +3,12 @@ using OrleansKv.Client;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Buckets;
 using OrleansKv.Client.Http;
+using OrleansKv.Commands.Backup;
+using OrleansKv.Commands.Data.Files;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.DataTypes;
-using OrleansKv.Silo.Backup;
-using OrleansKv.Silo.Data.Files;
-using OrleansKv.Silo.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Export;
+namespace OrleansKv.Commands.Data.Export;
 
 /// <summary><c>kv export</c>: writes the keys of a bucket, or of all, with their values.</summary>
 internal static class ExportCommand

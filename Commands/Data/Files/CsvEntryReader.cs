@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using CsvHelper;
 using CsvHelper.Configuration;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Files;
+namespace OrleansKv.Commands.Data.Files;
 
 /// <summary>Reads CSV: what an export wrote, or any table with a column of keys, each row of which becomes a JSON object.</summary>
 internal sealed class CsvEntryReader

@@ -1,4 +1,4 @@
-namespace OrleansKv.Silo.Data.Files;
+namespace OrleansKv.Commands.Data.Files;
 
 /// <summary>Turns DynamoDB's tagged attributes, such as <c>{"N":"5"}</c>, into plain JSON. Binary values stay in base64.</summary>
 internal static partial class DynamoJson

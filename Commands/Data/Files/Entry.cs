@@ -1,8 +1,8 @@
-using OrleansKv.Silo.Data.FromRedis.Rdb;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.FromRedis.Rdb;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Versioning;
 
-namespace OrleansKv.Silo.Data.Files;
+namespace OrleansKv.Commands.Data.Files;
 
 /// <summary>A key as a file has it.</summary>
 /// <remarks><paramref name="Values"/>: its values: several where it has siblings.</remarks>

@@ -1,8 +1,8 @@
 using System.Text.Unicode;
 using CsvHelper;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Files;
+namespace OrleansKv.Commands.Data.Files;
 
 /// <summary>Writes JSON lines as <see cref="JsonEntryReader"/> reads them.</summary>
 internal sealed class JsonLinesWriter(Stream output) : IEntryWriter

@@ -1,6 +1,6 @@
 using System.Text.Unicode;
 
-namespace OrleansKv.Silo.Data.Files;
+namespace OrleansKv.Commands.Data.Files;
 
 /// <summary>Reads a key in JSON, as an export writes it or the API streams it.</summary>
 internal static class JsonEntryReader

@@ -1,4 +1,4 @@
-namespace OrleansKv.Silo.Data.Files;
+namespace OrleansKv.Commands.Data.Files;
 
 /// <summary>
 /// Reads the object around the records of a dump: a page of DynamoDB, etcd or our own listing, or a batch of DynamoDB. A file may have

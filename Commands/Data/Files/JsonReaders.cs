@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace OrleansKv.Silo.Data.Files;
+namespace OrleansKv.Commands.Data.Files;
 
 /// <summary>Splits JSON lines into records. A damaged line does not affect the next one.</summary>
 internal static class JsonLinesReader

@@ -1,9 +1,9 @@
 using System.IO.Hashing;
 using System.Runtime.InteropServices;
-using OrleansKv.Coordination;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Primitives.Rules;
 
-namespace OrleansKv.Silo.Data.Files;
+namespace OrleansKv.Commands.Data.Files;
 
 /// <summary>Turns the JSON records of one file into entries. The first well-formed record decides how all are read.</summary>
 internal sealed class JsonRecords(EntryFile how)

@@ -1,4 +1,4 @@
-namespace OrleansKv.Silo.Data.Files;
+namespace OrleansKv.Commands.Data.Files;
 
 /// <summary>The code block of a file that was pasted from Markdown. The default stands for a file without an opening fence.</summary>
 /// <param name="Fence">The backticks or tildes that open it.</param>

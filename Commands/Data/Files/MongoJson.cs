@@ -1,6 +1,6 @@
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Files;
+namespace OrleansKv.Commands.Data.Files;
 
 /// <summary>Makes keys of ids in MongoDB's Extended JSON. The relaxed, canonical and legacy forms of an id give the same key.</summary>
 internal static class MongoJson

@@ -1,4 +1,6 @@
-namespace OrleansKv.Silo.Data.Files;
+using OrleansKv.Node;
+
+namespace OrleansKv.Commands.Data.Files;
 
 /// <summary>Lets the start of a pipe be read a second time. It keeps what is read until then: in memory, or else in a file.</summary>
 internal sealed class RewindableInput(Stream pipe) : Stream

@@ -1,7 +1,7 @@
 using System.IO.Compression;
 using System.IO.Pipelines;
 
-namespace OrleansKv.Silo.Data.Files;
+namespace OrleansKv.Commands.Data.Files;
 
 /// <summary>
 /// Opens text as people and programs save it: with or without a byte-order mark, in UTF-8, UTF-16, UTF-32 or a code page that was named.

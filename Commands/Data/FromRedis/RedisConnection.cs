@@ -3,10 +3,10 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using OrleansKv.Commands.Data.FromRedis.Rdb;
 using OrleansKv.Security;
-using OrleansKv.Silo.Data.FromRedis.Rdb;
 
-namespace OrleansKv.Silo.Data.FromRedis;
+namespace OrleansKv.Commands.Data.FromRedis;
 
 /// <summary>The files in PEM for a server with TLS: its authority, and the client's certificate with its key.</summary>
 internal sealed record RedisTls(string? Authority, string? Certificate, string? Key)

@@ -1,8 +1,8 @@
-using OrleansKv.Coordination;
+using OrleansKv.Commands.Data.FromRedis.Rdb;
+using OrleansKv.Primitives.Rules;
 using OrleansKv.Redis;
-using OrleansKv.Silo.Data.FromRedis.Rdb;
 
-namespace OrleansKv.Silo.Data.FromRedis;
+namespace OrleansKv.Commands.Data.FromRedis;
 
 /// <summary>Reads a server key by key, with SCAN and DUMP. The clock is the cluster's, in Unix milliseconds.</summary>
 internal sealed partial class RedisScan(RedisConnection server, ImportLimits limits, Func<long> clock, CancellationToken cancellationToken)

@@ -1,4 +1,4 @@
-namespace OrleansKv.Silo.Data.FromRedis;
+namespace OrleansKv.Commands.Data.FromRedis;
 
 /// <summary>Tells whether the servers of an import have all keys. It connects to no node that the user did not name.</summary>
 internal sealed class RedisShards

@@ -1,8 +1,8 @@
 using System.IO.Compression;
+using OrleansKv.Commands.Data.FromRedis.Rdb;
 using OrleansKv.Redis;
-using OrleansKv.Silo.Data.FromRedis.Rdb;
 
-namespace OrleansKv.Silo.Data.FromRedis;
+namespace OrleansKv.Commands.Data.FromRedis;
 
 /// <summary>A snapshot is read twice, to check it before anything is written. So one from a pipe or a server goes to a file.</summary>
 internal static class RedisSnapshot

@@ -1,4 +1,4 @@
-namespace OrleansKv.Silo.Data.FromRedis;
+namespace OrleansKv.Commands.Data.FromRedis;
 
 /// <summary>A server to import from. Neither its text nor its errors have the user or the password.</summary>
 internal sealed partial record RedisUrl(bool IsTls, string Host, int Port, int? Database, string? User, string? Password)

@@ -1,12 +1,14 @@
 using OrleansKv.Client;
 using OrleansKv.Client.Api.DataTypes;
 using OrleansKv.Client.Http;
+using OrleansKv.Commands.Data.Files;
+using OrleansKv.Commands.Data.Objects;
+using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
-using OrleansKv.Silo.Data.Files;
-using OrleansKv.Silo.Data.Objects;
+using OrleansKv.Primitives.Crdts;
 using CoordinationOptions = OrleansKv.Coordination.CoordinationOptions;
 
-namespace OrleansKv.Silo.Data.Import;
+namespace OrleansKv.Commands.Data.Import;
 
 /// <summary>
 /// Brings values that merge by themselves into a cluster. It writes the file's value over the stored one, and only then
@@ -85,7 +87,7 @@ internal sealed class DataImporter(IKvClient client, bool keepsExisting, Cluster
 
         Task<KvGetResult> ReadAsync() => Patience.TryAsync(() => client.GetAsync(bucket, key, null, cancellationToken), cancellationToken);
 
-        Task<Coordination.BucketProperties> BucketAsync() =>
+        Task<BucketProperties> BucketAsync() =>
             Patience.TryAsync(() => client.GetBucketAsync(bucket, cancellationToken), cancellationToken);
 
         async Task SendAsync(DataOperation? change)

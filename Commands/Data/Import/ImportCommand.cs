@@ -1,9 +1,9 @@
-using OrleansKv.Silo.Backup;
-using OrleansKv.Silo.Data.Files;
-using OrleansKv.Silo.Data.FromRedis;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Backup;
+using OrleansKv.Commands.Data.Files;
+using OrleansKv.Commands.Data.FromRedis;
+using OrleansKv.Commands.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Import;
+namespace OrleansKv.Commands.Data.Import;
 
 /// <summary><c>kv import</c>: brings files of keys, or the keys of a Redis, into a cluster.</summary>
 internal static class ImportCommand

@@ -1,8 +1,8 @@
-using OrleansKv.Silo.Data.Files;
-using OrleansKv.Silo.Data.FromRedis;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Files;
+using OrleansKv.Commands.Data.FromRedis;
+using OrleansKv.Commands.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Import;
+namespace OrleansKv.Commands.Data.Import;
 
 /// <summary>
 /// The files of one import. A dump may say only at its end that it is one page of several, so all dumps are read once before any key is

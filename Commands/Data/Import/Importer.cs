@@ -1,10 +1,10 @@
 using System.Threading.Channels;
 using OrleansKv.Client;
 using OrleansKv.Client.Batches;
+using OrleansKv.Commands.Data.Files;
 using OrleansKv.Coordination;
-using OrleansKv.Silo.Data.Files;
 
-namespace OrleansKv.Silo.Data.Import;
+namespace OrleansKv.Commands.Data.Import;
 
 /// <summary>Imports many keys at once. Those of the same key keep their order, so that the last one counts.</summary>
 /// <param name="bulk">Creates the keys that are new.</param>

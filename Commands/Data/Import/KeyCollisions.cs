@@ -1,6 +1,6 @@
-using OrleansKv.Silo.Data.Files;
+using OrleansKv.Commands.Data.Files;
 
-namespace OrleansKv.Silo.Data.Import;
+namespace OrleansKv.Commands.Data.Import;
 
 /// <summary>Counts the records of a database that are lost because another one has their key. A repeated record is no loss.</summary>
 /// <param name="directory">Where temporary files go.</param>

@@ -1,12 +1,13 @@
 using System.Collections.Concurrent;
 using OrleansKv.Client;
 using OrleansKv.Client.Api.Buckets;
+using OrleansKv.Commands.Data.Files;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
-using OrleansKv.Silo.Data.Files;
+using OrleansKv.Primitives.Rules;
 using OrleansKv.Versioning;
 
-namespace OrleansKv.Silo.Data.Import;
+namespace OrleansKv.Commands.Data.Import;
 
 /// <summary>
 /// Brings single keys into a cluster, so that it has what the file says, and nothing is written where it has that already.

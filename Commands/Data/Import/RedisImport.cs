@@ -1,14 +1,16 @@
 using System.Runtime.CompilerServices;
 using OrleansKv.Client;
+using OrleansKv.Commands.Backup;
+using OrleansKv.Commands.Data.Files;
+using OrleansKv.Commands.Data.FromRedis;
+using OrleansKv.Commands.Data.FromRedis.Rdb;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Coordination;
+using OrleansKv.Primitives.Rules;
 using OrleansKv.Redis;
-using OrleansKv.Silo.Backup;
-using OrleansKv.Silo.Data.Files;
-using OrleansKv.Silo.Data.FromRedis;
-using OrleansKv.Silo.Data.FromRedis.Rdb;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Redis.Listener.Keyspace;
 
-namespace OrleansKv.Silo.Data.Import;
+namespace OrleansKv.Commands.Data.Import;
 
 /// <summary>Makes rows of the keys of one Redis file or server. It names and counts those that do not fit, and goes on.</summary>
 internal sealed class RedisImport(

@@ -3,9 +3,9 @@ using OrleansKv.Client;
 using OrleansKv.Client.Api.Import;
 using OrleansKv.Client.Http;
 using OrleansKv.Redis;
-using Entry = OrleansKv.Silo.Data.Files.Entry;
+using Entry = OrleansKv.Commands.Data.Files.Entry;
 
-namespace OrleansKv.Silo.Data.Import;
+namespace OrleansKv.Commands.Data.Import;
 
 /// <summary>The Redis databases of a cluster. A failure is a <see cref="KvException"/>.</summary>
 internal sealed class RedisTarget(HttpClient http, bool keepsExisting)

@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using System.Runtime.InteropServices;
 
-namespace OrleansKv.Silo.Data.Locks;
+namespace OrleansKv.Commands.Data.Locks;
 
 /// <summary>
 /// The command of <c>kv lock</c>. It shares this process's streams and process group, so that terminals and pipes work as without a lock.

@@ -1,9 +1,9 @@
 using OrleansKv.Client;
 using OrleansKv.Client.Buckets;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Coordination;
-using OrleansKv.Silo.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Locks;
+namespace OrleansKv.Commands.Data.Locks;
 
 /// <summary><c>kv lock</c>: runs a command while it holds a lock.</summary>
 internal static class LockCommand

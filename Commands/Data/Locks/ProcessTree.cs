@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Processes;
 
-namespace OrleansKv.Silo.Data.Locks;
+namespace OrleansKv.Commands.Data.Locks;
 
 /// <summary>All descendants of this process, on Linux. It adopts their orphans, so that none escapes by detaching itself.</summary>
 internal sealed class ProcessTree : IDisposable

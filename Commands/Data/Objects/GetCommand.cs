@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using OrleansKv.Client;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
 using Spectre.Console;
 
-namespace OrleansKv.Silo.Data.Objects;
+namespace OrleansKv.Commands.Data.Objects;
 
 /// <summary><c>kv get</c>: reads a value.</summary>
 internal static class GetCommand

@@ -1,8 +1,8 @@
 using OrleansKv.Client;
 using OrleansKv.Client.Transport;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Objects;
+namespace OrleansKv.Commands.Data.Objects;
 
 /// <summary>Keys and their values as JSON.</summary>
 internal static class ObjectJson

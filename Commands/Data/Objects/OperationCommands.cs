@@ -1,9 +1,9 @@
 using OrleansKv.Client;
 using OrleansKv.Client.Api.DataTypes;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.DataTypes;
-using OrleansKv.Silo.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Objects;
+namespace OrleansKv.Commands.Data.Objects;
 
 /// <summary><c>kv increment</c>, <c>add</c>, <c>remove</c> and <c>update</c>: change values that merge by themselves.</summary>
 internal static class OperationCommands

@@ -2,11 +2,11 @@ using OrleansKv.Client;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Transactions;
 using OrleansKv.Client.Transport;
-using OrleansKv.Silo.Data.Files;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Files;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Transactions;
 
-namespace OrleansKv.Silo.Data.Objects;
+namespace OrleansKv.Commands.Data.Objects;
 
 /// <summary><c>kv txn</c>: runs operations on several keys, all or none.</summary>
 internal static class TransactionCommand

@@ -1,9 +1,9 @@
 using OrleansKv.Client;
 using OrleansKv.Client.Transport;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Coordination;
-using OrleansKv.Silo.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Objects;
+namespace OrleansKv.Commands.Data.Objects;
 
 /// <summary>Reads the operations of <c>kv txn</c> from its arguments. Each has a fixed number of words, so any word can be a key.</summary>
 internal static class TransactionWords

@@ -1,7 +1,7 @@
 using OrleansKv.Client;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Objects;
+namespace OrleansKv.Commands.Data.Objects;
 
 /// <summary><c>kv put</c>: writes a value in the place of the one that the key has.</summary>
 internal static class PutCommand

@@ -1,10 +1,10 @@
 using OrleansKv.Catalog;
 using OrleansKv.Client;
 using OrleansKv.Client.Buckets;
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Data.Status;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Data.Status;
 
-namespace OrleansKv.Silo.Data.Objects;
+namespace OrleansKv.Commands.Data.Objects;
 
 /// <summary>The options of put, delete and touch, and how a write reports its outcome.</summary>
 internal sealed class WriteOptions

@@ -1,13 +1,13 @@
 using System.Text.Json.Nodes;
 using OrleansKv.Client.Api;
+using OrleansKv.Commands.Data.Access;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Coordination;
 using OrleansKv.Replication;
 using OrleansKv.Security;
-using OrleansKv.Silo.Data.Access;
-using OrleansKv.Silo.Data.Screen;
 using Spectre.Console;
 
-namespace OrleansKv.Silo.Data.Replication;
+namespace OrleansKv.Commands.Data.Replication;
 
 /// <summary><c>kv replicate</c>: manages links to other clusters.</summary>
 internal static class ReplicateCommand

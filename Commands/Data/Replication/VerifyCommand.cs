@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
 using OrleansKv.Client.Api;
+using OrleansKv.Commands.Backup;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Coordination;
 using OrleansKv.Replication;
-using OrleansKv.Silo.Backup;
-using OrleansKv.Silo.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Replication;
+namespace OrleansKv.Commands.Data.Replication;
 
 /// <summary><c>kv replicate verify</c>: has the source compare a link's buckets with the target, a page at a time.</summary>
 internal sealed class VerifyCommand(Cluster cluster, DataConsole console, string name, bool repairs, bool overwrites, TimeSpan patience)

@@ -1,4 +1,4 @@
-namespace OrleansKv.Silo.Data.Screen;
+namespace OrleansKv.Commands.Data.Screen;
 
 /// <summary>Asks before a command does what cannot be undone.</summary>
 internal static class Confirmation

@@ -3,7 +3,7 @@ using System.Text.Encodings.Web;
 using Microsoft.Win32.SafeHandles;
 using Spectre.Console;
 
-namespace OrleansKv.Silo.Data.Screen;
+namespace OrleansKv.Commands.Data.Screen;
 
 /// <summary>What a data command reads from and writes to: bytes as they are, and text for people.</summary>
 internal sealed class DataConsole

@@ -1,6 +1,6 @@
 using System.Text.Unicode;
 
-namespace OrleansKv.Silo.Data.Screen;
+namespace OrleansKv.Commands.Data.Screen;
 
 /// <summary>
 /// Makes text of users harmless for a terminal: what would move the cursor, change colours or turn the direction of a line is shown as an

@@ -2,7 +2,7 @@ using OrleansKv.Access;
 using OrleansKv.Client.Api.Cluster;
 using static System.FormattableString;
 
-namespace OrleansKv.Silo.Data.Status;
+namespace OrleansKv.Commands.Data.Status;
 
 /// <summary>The catalog and the feature level, for people.</summary>
 internal static class CatalogText

@@ -1,8 +1,12 @@
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Repair;
+using OrleansKv.Coordination;
+using OrleansKv.Membership;
+using OrleansKv.Scrub;
+using OrleansKv.Traffic;
 using OrleansKv.Transfer;
 
-namespace OrleansKv.Silo.Data.Status;
+namespace OrleansKv.Commands.Data.Status;
 
 /// <summary>What <c>kv status</c> needs of the cluster that the API shows.</summary>
 internal sealed record ClusterState(string Name, string AnsweredBy, string Version, int KeyRanges, ClusterSummary Summary)
@@ -11,16 +15,16 @@ internal sealed record ClusterState(string Name, string AnsweredBy, string Versi
     public CatalogDocument? Catalog { get; init; }
 
     /// <summary>The buckets whose N is below the default; null if there are none.</summary>
-    public ImmutableArray<Coordination.BucketCopies>? FewerCopies { get; init; }
+    public ImmutableArray<BucketCopies>? FewerCopies { get; init; }
 
     /// <summary>The buckets whose N rises, each with the new N; null if there are none.</summary>
-    public ImmutableArray<Coordination.BucketCopies>? Raising { get; init; }
+    public ImmutableArray<BucketCopies>? Raising { get; init; }
 
     /// <summary>Null unless the answering front door runs outside a node, and was overloaded lately.</summary>
-    public Traffic.OverloadReport? FrontDoorOverload { get; init; }
+    public OverloadReport? FrontDoorOverload { get; init; }
 
     /// <summary>Null unless the answering front door runs outside a node, and its certificate has expired.</summary>
-    public ImmutableArray<Membership.NodeTrouble>? FrontDoorTroubles { get; init; }
+    public ImmutableArray<NodeTrouble>? FrontDoorTroubles { get; init; }
 
     /// <summary>Without the details of what they say; null from a document that has none.</summary>
     public ImmutableArray<NodeState>? Nodes { get; init; }
@@ -39,10 +43,10 @@ internal sealed record NodeState(string Node, string Zone, string Role, string S
     public ConditionDocument? Condition { get; init; }
 
     /// <summary>Null unless its disk or memory is full, or its certificate has expired.</summary>
-    public ImmutableArray<Membership.NodeTrouble>? Troubles { get; init; }
+    public ImmutableArray<NodeTrouble>? Troubles { get; init; }
 
     /// <summary>Its requests and its data; null when it did not answer.</summary>
-    public Membership.NodeLoad? Load { get; init; }
+    public NodeLoad? Load { get; init; }
 
     /// <summary>What it keeps for others; null when it did not answer.</summary>
     public ImmutableArray<NodeHints>? Hints { get; init; }
@@ -51,13 +55,13 @@ internal sealed record NodeState(string Node, string Zone, string Role, string S
     public NodeRepair? AntiEntropy { get; init; }
 
     /// <summary>Null when it did not answer.</summary>
-    public Scrub.ScrubStatus? Scrub { get; init; }
+    public ScrubStatus? Scrub { get; init; }
 
     /// <summary>The Redis commands that it has refused; null if there are none.</summary>
-    public ImmutableArray<Traffic.RefusedCommand>? RefusedCommands { get; init; }
+    public ImmutableArray<RefusedCommand>? RefusedCommands { get; init; }
 
     /// <summary>Null unless it was overloaded lately.</summary>
-    public Traffic.OverloadReport? Overload { get; init; }
+    public OverloadReport? Overload { get; init; }
 
     /// <summary>Its replicas that may lack something; null if that is not known.</summary>
     public int? ReplicasOutOfDate { get; init; }

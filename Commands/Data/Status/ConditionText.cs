@@ -1,7 +1,7 @@
 using OrleansKv.Client.Api.Cluster;
 using static System.FormattableString;
 
-namespace OrleansKv.Silo.Data.Status;
+namespace OrleansKv.Commands.Data.Status;
 
 /// <summary>What <c>kv status</c> says of sick and drained nodes.</summary>
 internal static class ConditionText

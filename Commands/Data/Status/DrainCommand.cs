@@ -1,6 +1,6 @@
 using OrleansKv.Client.Api;
 
-namespace OrleansKv.Silo.Data.Status;
+namespace OrleansKv.Commands.Data.Status;
 
 /// <summary><c>kv node drain</c> and <c>kv node undrain</c>.</summary>
 internal static class DrainCommand

@@ -1,7 +1,7 @@
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Plans;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Plans;
 
-namespace OrleansKv.Silo.Data.Status;
+namespace OrleansKv.Commands.Data.Status;
 
 /// <summary>
 /// <c>kv status --wait-healthy</c>. A replica can miss a write without anybody knowing. So it is not enough that nodes report no trouble:

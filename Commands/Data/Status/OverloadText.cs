@@ -1,7 +1,8 @@
+using OrleansKv.Admission.Load;
 using OrleansKv.Traffic;
 using static System.FormattableString;
 
-namespace OrleansKv.Silo.Data.Status;
+namespace OrleansKv.Commands.Data.Status;
 
 /// <summary>What <c>kv status</c> says of recent overload.</summary>
 internal static class OverloadText

@@ -1,7 +1,7 @@
 using OrleansKv.Client.Api;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Status;
+namespace OrleansKv.Commands.Data.Status;
 
 /// <summary><c>kv pace</c>: how fast nodes move data.</summary>
 internal static class PaceCommand

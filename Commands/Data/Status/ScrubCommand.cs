@@ -1,9 +1,9 @@
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Repair;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Scrub;
-using OrleansKv.Silo.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Status;
+namespace OrleansKv.Commands.Data.Status;
 
 /// <summary><c>kv scrub</c>: has the nodes verify their stores.</summary>
 internal sealed class ScrubCommand(HttpClient http, DataConsole console)

@@ -1,8 +1,8 @@
+using OrleansKv.Commands.Plans;
 using OrleansKv.Scrub;
-using OrleansKv.Silo.Plans;
 using static System.FormattableString;
 
-namespace OrleansKv.Silo.Data.Status;
+namespace OrleansKv.Commands.Data.Status;
 
 /// <summary>Scrubs in words.</summary>
 internal static class ScrubText

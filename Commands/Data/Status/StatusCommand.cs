@@ -1,13 +1,13 @@
 using System.Text.Json.Nodes;
 using OrleansKv.Client.Api;
-using OrleansKv.Silo.Data.Replication;
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Plans;
+using OrleansKv.Commands.Data.Replication;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Plans;
 using OrleansKv.Time;
 using Spectre.Console;
 using static System.FormattableString;
 
-namespace OrleansKv.Silo.Data.Status;
+namespace OrleansKv.Commands.Data.Status;
 
 /// <summary><c>kv status</c>: the cluster on one screen.</summary>
 internal static class StatusCommand

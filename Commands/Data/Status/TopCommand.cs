@@ -1,12 +1,12 @@
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Cluster;
-using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Plans;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Plans;
 using OrleansKv.Traffic;
 using Spectre.Console;
 using static System.FormattableString;
 
-namespace OrleansKv.Silo.Data.Status;
+namespace OrleansKv.Commands.Data.Status;
 
 /// <summary><c>kv top</c>: who loads the cluster, and the latest slow requests.</summary>
 internal static class TopCommand

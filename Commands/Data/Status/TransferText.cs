@@ -1,8 +1,8 @@
-using OrleansKv.Silo.Plans;
+using OrleansKv.Commands.Plans;
 using OrleansKv.Transfer;
 using static System.FormattableString;
 
-namespace OrleansKv.Silo.Data.Status;
+namespace OrleansKv.Commands.Data.Status;
 
 /// <summary>The transfers of all nodes, for people.</summary>
 internal static class TransferText

@@ -1,6 +1,6 @@
 using OrleansKv.Membership;
 
-namespace OrleansKv.Silo.Data.Status;
+namespace OrleansKv.Commands.Data.Status;
 
 /// <summary>What <c>kv status</c> says of full disks, full memory and expired certificates.</summary>
 internal static class TroubleText

@@ -1,6 +1,6 @@
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
 
-namespace OrleansKv.Silo.Data.Status;
+namespace OrleansKv.Commands.Data.Status;
 
 /// <summary>The <c>--watch</c> of commands that show the cluster.</summary>
 internal static class Watching

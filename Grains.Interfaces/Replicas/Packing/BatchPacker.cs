@@ -3,10 +3,8 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
 using Orleans.Serialization;
-using OrleansKv.Consensus;
 using OrleansKv.Redis;
 using OrleansKv.Transactions;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 
@@ -22,7 +20,7 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
     private int _length;
 
     /// <summary>The bytes are valid until the packer is disposed.</summary>
-    public ReadOnlySpan<byte> Pack(LinkBatch batch)
+    public ReadOnlySpan<byte> Pack(EnvelopeBatch batch)
     {
         Add(batch.From.Node).Add(batch.From.Generation).Add(batch.Messages, static (to, each) => to.Add(each.Id).Add(each.Message));
         return _buffer.AsSpan(0, _length);

@@ -2,13 +2,10 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
 using Orleans.Serialization;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Consensus;
 using OrleansKv.Deletions;
 using OrleansKv.Redis;
 using OrleansKv.Replication;
 using OrleansKv.Transactions;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 
@@ -20,9 +17,9 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
     public static FormatException Damaged() => new("A batch of calls arrived damaged.");
 
     /// <exception cref="FormatException">The bytes are no batch.</exception>
-    public LinkBatch Unpack()
+    public EnvelopeBatch Unpack()
     {
-        var batch = new LinkBatch(new(Text(), Int()), List(static source => new Envelope(source.Number(), source.Message())));
+        var batch = new EnvelopeBatch(new(Text(), Int()), List(static source => new Envelope(source.Number(), source.Message())));
         return _at == bytes.Count ? batch : throw Damaged();
     }
 

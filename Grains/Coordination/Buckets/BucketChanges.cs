@@ -13,11 +13,10 @@
 //
 // A higher N needs no empty bucket. It is a move of the ring: see BucketRaises.
 
-using OrleansKv.Catalog;
-using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Buckets;
 
 /// <summary>Changes the properties of buckets.</summary>
 internal sealed class BucketChanges(

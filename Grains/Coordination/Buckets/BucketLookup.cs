@@ -1,15 +1,14 @@
-using OrleansKv.Catalog;
-using OrleansKv.Consensus;
-using OrleansKv.DataTypes;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Storage;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Buckets;
 
 /// <summary>Finds a bucket's properties in this node's copy of the catalog.</summary>
 internal sealed class BucketLookup(Peers peers, ClusterCatalog catalog, BucketsInUse inUse)
 {
     /// <summary>Backups and older stores have properties as objects of this bucket. Clients cannot name it.</summary>
-    internal const string ReservedBucket = Storage.SyncedWrites.Buckets;
+    internal const string ReservedBucket = SyncedWrites.Buckets;
 
     private static readonly TimeSpan DecisionPoll = TimeSpan.FromMilliseconds(20);
 

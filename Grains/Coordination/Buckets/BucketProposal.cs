@@ -1,6 +1,6 @@
-using OrleansKv.Catalog;
+using OrleansKv.Coordination.Catalog;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Buckets;
 
 /// <summary>
 /// A proposed entry of a bucket. Another node may finish its vote, and a third may replace it before the proposer hears of that. So only

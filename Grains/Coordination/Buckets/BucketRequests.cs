@@ -1,7 +1,7 @@
-using OrleansKv.Catalog;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Buckets;
 
 /// <summary>Runs clients' changes of bucket properties. Each is computed from the present properties, and set by compare-and-set.</summary>
 internal sealed class BucketRequests(

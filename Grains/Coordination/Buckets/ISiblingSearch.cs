@@ -1,4 +1,4 @@
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Buckets;
 
 /// <summary>Looks for values that a change to last-write-wins would discard.</summary>
 internal interface ISiblingSearch

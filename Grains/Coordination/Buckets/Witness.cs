@@ -1,8 +1,6 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Buckets;
 
 /// <summary>Answers for this node's replicas. A coordinator that was away may not have heard yet that they may have forgotten.</summary>
 internal sealed class Witness(

@@ -1,10 +1,9 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Bulk;
 
 /// <summary>Hands the items of a bulk write to this node's replicas. They all begin at once, so they share the store's syncs.</summary>
 internal sealed class BulkReplicas(Peers peers)

@@ -1,10 +1,9 @@
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
-using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Writes;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Bulk;
 
 /// <summary>
 /// Writes many keys in three rounds, each with one message for each node. All home replicas are probed, the first one mints and stores, and

@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
-using OrleansKv.Catalog;
-using OrleansKv.DataTypes;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Storage;
-using OrleansKv.Telemetry;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Catalog;
 
 /// <summary>
 /// Tells which buckets have keys, for a node whose catalog is in doubt: only an empty bucket can change its kind. Writes that a node has

@@ -1,8 +1,8 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Catalog;
+namespace OrleansKv.Coordination.Catalog;
 
 /// <summary>
 /// Whether this node may serve by its catalog. A node that has forgotten a change and one that has missed it look like a majority. So

@@ -1,10 +1,9 @@
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
-using OrleansKv.Ring;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Catalog;
+namespace OrleansKv.Coordination.Catalog;
 
 /// <summary>Serves other nodes' calls about the catalog.</summary>
 internal sealed class CatalogGrain(

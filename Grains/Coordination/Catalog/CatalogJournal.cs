@@ -1,7 +1,7 @@
-using OrleansKv.Ring;
 using OrleansKv.Storage.States;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Catalog;
+namespace OrleansKv.Coordination.Catalog;
 
 /// <summary>
 /// Keeps the node's catalog in its store, as a snapshot and the records since. It is read before the silo takes calls, so that no replica

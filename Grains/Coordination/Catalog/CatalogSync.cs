@@ -1,9 +1,8 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Catalog;
+namespace OrleansKv.Coordination.Catalog;
 
 /// <summary>Exchanges the catalog with all nodes at once. Used in the turns of the ring grain.</summary>
 internal sealed class CatalogSync(

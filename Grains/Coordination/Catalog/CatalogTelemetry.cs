@@ -1,6 +1,6 @@
-using OrleansKv.Telemetry;
+using OrleansKv.Admission.Load;
 
-namespace OrleansKv.Catalog;
+namespace OrleansKv.Coordination.Catalog;
 
 /// <summary>Log messages of the catalog: event ids 1900 to 1939.</summary>
 internal static partial class CatalogLog

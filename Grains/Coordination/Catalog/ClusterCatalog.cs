@@ -14,13 +14,11 @@
 // 6. Only a node that most others have met, or that imports older metadata, begins the first catalog. So nodes with new disks cannot begin
 //    a second one on their own.
 
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.Identity;
-using OrleansKv.Ring;
-using OrleansKv.Telemetry;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Identity;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Catalog;
+namespace OrleansKv.Coordination.Catalog;
 
 /// <summary>
 /// Changes the catalog, and keeps this node's copy up to date. Any grain may call it: the work runs in the turns of the ring grain.

@@ -17,15 +17,12 @@
 // Two exceptions give up safety so that a cluster can be repaired. A copied or damaged store counts in a proposal for the ring, unless its
 // peers know that it is old. And a recovery is decided by all survivors in place of a majority.
 
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Identity;
-using OrleansKv.Membership;
-using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Identity;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Coordination.Catalog;
 
 /// <summary>A node's part as acceptor, proposer and learner. Used in the turns of the ring grain.</summary>
 internal sealed class RingAgreement(

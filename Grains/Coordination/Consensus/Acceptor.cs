@@ -11,11 +11,10 @@
 // 6. No vote leaves the node while a backup's cut holds it.
 
 using System.Runtime.InteropServices;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Storage;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>
 /// A replica's votes for linearizable buckets. Promises and floors are records of the range, so they move and are rebuilt with it. Used
@@ -42,7 +41,7 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
 
     public NodeMemory Memory => node.Memory;
 
-    public bool IsDiskFull => node.Disk != Storage.DiskLevel.Normal;
+    public bool IsDiskFull => node.Disk != DiskLevel.Normal;
 
     public long FloorOf(string bucket) => StateOf(bucket).Floor.Ballot;
 

@@ -1,10 +1,7 @@
 using System.Collections.Concurrent;
-using OrleansKv.Configuration;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Admission.Memory;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>
 /// Keeps the answers for idempotency keys that no longer fit in their register, which is rewritten with each change. A page is a register

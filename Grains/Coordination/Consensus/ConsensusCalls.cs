@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
-using OrleansKv.Configuration;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Coordination.Quorums;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>Carries the requests and replies of consensus, to other nodes and to this node's replicas. Safe on any thread.</summary>
 internal sealed class ConsensusCalls(Peers peers, NodeLinks links, ILogger<ConsensusCalls> logger)

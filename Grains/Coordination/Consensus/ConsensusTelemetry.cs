@@ -1,6 +1,6 @@
-using OrleansKv.Telemetry;
+using OrleansKv.Admission.Load;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>The metrics of linearizable buckets.</summary>
 internal static class ConsensusMetrics

@@ -1,13 +1,12 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Redis;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
+using OrleansKv.Redis.Commands.Table;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>Turns client requests for linearizable buckets into operations on registers, and their answers into results.</summary>
 internal sealed class LinearizableRequests(Registers registers, CurrentRing ring)

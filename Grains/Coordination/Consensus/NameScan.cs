@@ -1,24 +1,21 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Replicas;
-
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>
 /// Phase 1 for all keys that the proposer's replica lacks. It lists the keys that each acceptor holds under the term's promise. After
 /// that, a new key needs no query. Each query for a missing key pays for one page, so a term that sees few of them lists little.
 /// </summary>
-internal sealed class NameScan(Quorums quorums, Func<int, ulong, ValueTask<ConsensusReply>> list, IHeldKeys own)
+internal sealed class NameScan(AcceptorQuorums quorums, Func<int, ulong, ValueTask<ConsensusReply>> list, IHeldKeys own)
 {
     /// <summary>With more, the scan waits until anti-entropy has brought the keys.</summary>
     private const int MaxElsewhere = 256;
 
     private readonly HashSet<ulong> _elsewhere = [];
     private readonly ulong[] _from = new ulong[quorums.Nodes.Length];
-    private int _done = Quorums.Own;
+    private int _done = AcceptorQuorums.Own;
     private int _running;
 
     /// <summary>The acceptors that are known to lack a key, if the own replica lacks it.</summary>
-    public int Lacking(ObjectKey key) => _elsewhere.Contains(KeyHash.Of(key)) ? Quorums.Own : _done;
+    public int Lacking(ObjectKey key) => _elsewhere.Contains(KeyHash.Of(key)) ? AcceptorQuorums.Own : _done;
 
     public void Continue()
     {

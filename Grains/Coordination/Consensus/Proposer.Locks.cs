@@ -1,8 +1,7 @@
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Transactions;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>
 /// Operations that meet an intent wait here for a short time. They then share the round that ends it, the oldest transaction first. Only

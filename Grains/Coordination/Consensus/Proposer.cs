@@ -10,13 +10,12 @@
 // 5. Every quorum includes the own acceptor. While the range moves, it includes a majority of the old replicas and one of the new.
 // 6. An operation whose accept has failed may still be chosen. Its reply names the ballot, so that a retry does not apply it twice.
 
-using OrleansKv.Coordination;
-using OrleansKv.Redis;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Commands.Scripts;
 using OrleansKv.Transactions;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>
 /// Runs the operations of one bucket in one key range. A key's operations queue, and all that wait share one round. The proposer makes one

@@ -1,9 +1,8 @@
 using System.Runtime.InteropServices;
-using OrleansKv.Coordination;
-using OrleansKv.Redis;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Redis.Commands.Scripts;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>A replica's acceptor, and its proposer for each linearizable bucket. To be made in one of the replica's turns.</summary>
 internal sealed record RangeConsensus(

@@ -1,11 +1,9 @@
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
-using OrleansKv.Replication;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Transactions;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>An operation's answer with the proposer's time, or why it has none.</summary>
 internal readonly record struct RegisterResult(RequestError? Error, RegisterAnswer? Answer = null, DateTimeOffset At = default);

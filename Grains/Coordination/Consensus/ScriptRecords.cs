@@ -1,10 +1,7 @@
 using System.Runtime.InteropServices;
-using OrleansKv.Coordination;
 using OrleansKv.Redis;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>The registers of <see cref="RegisterRecords.Scripts"/>. Safe on any thread.</summary>
 internal sealed class ScriptRecords(TimeProvider time, CoordinationOptions options, Registers registers) : IScriptRecords

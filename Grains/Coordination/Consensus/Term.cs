@@ -1,9 +1,8 @@
 using System.Numerics;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>What phase 1 found for a key.</summary>
 /// <param name="Status">Anything but Ok: nothing is known.</param>
@@ -29,7 +28,7 @@ internal sealed class Term
     private readonly ConsensusRequest _prepare;
     private readonly RangeConsensus _range;
     private readonly Peers _peers;
-    private readonly Quorums _quorums;
+    private readonly AcceptorQuorums _quorums;
     private readonly bool _moves;
     private long _last;
     private NameScan? _scan;
@@ -43,7 +42,7 @@ internal sealed class Term
         // While the bucket's N rises, the term serves requests of both: it needs both majorities in any case.
         var n = layout.WidestOf(prepare.Key.Bucket, prepare.N);
         _prepare = prepare with { N = n };
-        _quorums = new Quorums(_peers.Node, n, layout.ReadList, layout.OtherWriteList ?? [], layout.OtherN(prepare.Key.Bucket, n));
+        _quorums = new AcceptorQuorums(_peers.Node, n, layout.ReadList, layout.OtherWriteList ?? [], layout.OtherN(prepare.Key.Bucket, n));
         _moves = ring.Moves(prepare.Range);
     }
 
@@ -72,7 +71,7 @@ internal sealed class Term
     /// <summary>Checked before anything is proposed, so that the client hears "not done".</summary>
     public bool ReachesQuorum()
     {
-        var up = Quorums.Own;
+        var up = AcceptorQuorums.Own;
         for (var i = 1; i < _quorums.Nodes.Length; i++)
             if (_range.Links.IsUp(_quorums.Nodes[i])) up |= 1 << i;
         return _quorums.IsQuorum(up);
@@ -149,7 +148,7 @@ internal sealed class Term
 
     private ConsensusRequest Step(ConsensusStep step, ObjectKey key) => _prepare with { Step = step, Key = key };
 
-    /// <summary>The own acceptor is asked first, in this turn: see <see cref="Quorums"/>.</summary>
+    /// <summary>The own acceptor is asked first, in this turn: see <see cref="AcceptorQuorums"/>.</summary>
     private Round Begin(ConsensusRequest request)
     {
         ConsensusMetrics.RoundBegan(request.Step);
@@ -187,7 +186,7 @@ internal sealed class Term
     }
 
     /// <summary>Counts the replies to one step. Its task completes when the quorum is met or lost.</summary>
-    private sealed class Round(Term term, Quorums quorums, ConsensusRequest request) : TaskCompletionSource<ConsensusStatus>
+    private sealed class Round(Term term, AcceptorQuorums quorums, ConsensusRequest request) : TaskCompletionSource<ConsensusStatus>
     {
         private int _no;
         private ConsensusStatus _reason = ConsensusStatus.NoQuorum;

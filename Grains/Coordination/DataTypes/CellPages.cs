@@ -1,9 +1,11 @@
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Walks;
 using OrleansKv.Listing;
-using OrleansKv.Ring;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Coordination.DataTypes;
 
 /// <summary>A cell that replicas have listed.</summary>
 /// <param name="Cell">One of the copies, with its full path.</param>

@@ -1,11 +1,11 @@
-using OrleansKv.Coordination;
-using OrleansKv.Listing;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Walks;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Coordination.DataTypes;
 
 /// <summary>
 /// Reads the cells of a value: replicas tell what readers see of each, with a digest. Only those of which they hold different versions are

@@ -1,8 +1,7 @@
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Writes;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Coordination.DataTypes;
 
 /// <summary>The write policy of buckets with a CRDT type: each write is an operation on one cell.</summary>
 internal sealed class CellWritePolicy : WritePolicy

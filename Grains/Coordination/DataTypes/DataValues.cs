@@ -1,11 +1,11 @@
 using System.Buffers.Text;
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Writes;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Coordination.DataTypes;
 
 /// <summary>
 /// Carries out operations on values of data types, and reads them: each operation on a cell is a write of a key of its own.

@@ -1,6 +1,7 @@
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Coordination.DataTypes;
 
 /// <summary>
 /// Decides when the changes of an operation expire. They take the expiry that the value has, so steady writes do not prolong it. A quorum

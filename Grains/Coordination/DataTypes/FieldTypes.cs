@@ -1,7 +1,8 @@
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
 using OrleansKv.Storage;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Coordination.DataTypes;
 
 /// <summary>
 /// Refuses an operation on a map's field that has another type, before anything is written. Readers see one type of a field, so either

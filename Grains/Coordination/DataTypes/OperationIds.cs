@@ -1,8 +1,7 @@
 using System.Runtime.InteropServices;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Coordination.DataTypes;
 
 /// <summary>The ids of operations, as cells keep them: 64 bits, which is enough to tell apart those that one cell remembers.</summary>
 /// <param name="random">Decides where the node's own ids begin.</param>

@@ -1,7 +1,8 @@
-using OrleansKv.Coordination;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Writes;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Coordination.DataTypes;
 
 /// <summary>
 /// Finds out whether a value has met an idempotency key before, without relying on the one replica that would apply the operation. A

@@ -1,6 +1,7 @@
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Coordination.DataTypes;
 
 /// <summary>Reads a field of a map, tests an element of a set, or counts a set, without reading the whole value.</summary>
 internal sealed class PartReads(QuorumReader reader, DataValues values, DataTypeOptions options)

@@ -1,9 +1,9 @@
 using System.Buffers;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Writes;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Coordination.DataTypes;
 
 /// <summary>
 /// Ends the removal of a busy counter. An increment that was removed from a share may have another copy in the first cell, on a replica

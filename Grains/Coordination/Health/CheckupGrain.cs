@@ -1,12 +1,13 @@
-using OrleansKv.Configuration;
-using OrleansKv.Coordination;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Admission.Queue;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Roles;
 using OrleansKv.Pinning;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
-using OrleansKv.Telemetry;
-using OrleansKv.Traffic;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Coordination.Health;
 
 /// <summary>Probes the node's neighbors, feeds the node's <see cref="Diagnosis"/>, and acts on it. It never waits for the disk.</summary>
 internal sealed class CheckupGrain(

@@ -12,7 +12,7 @@
 
 using System.Numerics;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Coordination.Health;
 
 /// <summary>Decides whether this node is sick. Times are arguments, counted from the node's start.</summary>
 internal sealed class Diagnosis(HealthOptions options)

@@ -1,5 +1,3 @@
-using OrleansKv.Configuration;
-
 namespace OrleansKv.Membership;
 
 /// <summary>When a node counts as sick, and leaves its roles to other replicas. The same on every node.</summary>

@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
-using OrleansKv.Telemetry;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Coordination.Health;
 
 /// <summary>Log messages about a node's health: event ids 1430 to 1439.</summary>
 internal static partial class HealthLog

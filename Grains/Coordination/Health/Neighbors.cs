@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Coordination.Health;
 
 /// <summary>
 /// The nodes that this one probes, and how fast they have answered. Each node has at most four, and is probed by the same ones. So probes

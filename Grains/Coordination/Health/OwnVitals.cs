@@ -1,6 +1,6 @@
 using OrleansKv.Storage;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Coordination.Health;
 
 /// <summary>The processor time of the node's process.</summary>
 internal interface IProcessorTime

@@ -1,7 +1,7 @@
-using OrleansKv.Coordination;
-using OrleansKv.Telemetry;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Coordination.Health;
 
 /// <summary>
 /// Tells all nodes that this one leaves its roles to others, or takes them back. It needs no disk. Gossip carries the same news, for nodes

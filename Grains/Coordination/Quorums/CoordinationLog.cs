@@ -1,6 +1,4 @@
-using OrleansKv.Replicas;
-
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>Log messages of coordinators: event ids 1000 to 1099.</summary>
 internal static partial class CoordinationLog

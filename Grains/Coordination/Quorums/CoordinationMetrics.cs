@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using OrleansKv.Configuration;
-using OrleansKv.Telemetry;
+using OrleansKv.Admission.Load;
+using OrleansKv.Admission.Memory;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>The metrics of requests, on the one meter.</summary>
 internal static class CoordinationMetrics

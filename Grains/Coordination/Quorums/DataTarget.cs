@@ -1,8 +1,4 @@
-using OrleansKv.Catalog;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
-
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>A value, and how a request for it is to be run.</summary>
 /// <param name="Key">The value.</param>

@@ -1,7 +1,6 @@
-using OrleansKv.Membership;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>
 /// The nodes that take the place of home replicas which cannot be reached, in the order of the preference list (DeCandia et al., "Dynamo", section

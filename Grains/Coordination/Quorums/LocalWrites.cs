@@ -1,4 +1,4 @@
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>
 /// Whether this node coordinates writes with a local quorum. A far replica mints those only once all nodes know of them, because each

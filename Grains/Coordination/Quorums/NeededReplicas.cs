@@ -1,4 +1,4 @@
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>How many home replicas a request needs answers from, and whether only those in the coordinator's zone count.</summary>
 /// <param name="Count">How many; 1 for a local quorum of a key that is not known yet.</param>

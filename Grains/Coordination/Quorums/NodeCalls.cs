@@ -1,6 +1,6 @@
-using OrleansKv.Configuration;
+using OrleansKv.Admission.Memory;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>
 /// What coordinators know of their calls to one node: those it has not answered, when a fallback last took its place, and how long its replicas have lately taken to answer reads of this node's

@@ -1,11 +1,8 @@
-using OrleansKv.Consensus;
-using OrleansKv.Membership;
 using OrleansKv.Redis;
-using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
+using OrleansKv.Topology.Membership;
 using Batch = System.Collections.Immutable.ImmutableArray<OrleansKv.Replicas.Envelope>.Builder;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>
 /// The way to one node. Messages that are ready together share a batch. If replies stop, a ping decides whether the node is down.
@@ -194,7 +191,7 @@ internal sealed class NodeLink(
             var messages = batch.DrainToImmutable();
             // Packing copies each value once more, which does not pay for a large one.
             var packs = messages[0].Message.Bytes() <= MaxBatchBytes;
-            var (whole, grain) = (new LinkBatch(Self, messages), messages.Any(NeedsOrder) ? Grain : NextLane());
+            var (whole, grain) = (new EnvelopeBatch(Self, messages), messages.Any(NeedsOrder) ? Grain : NextLane());
             if (nodes.IsActive(node)) await (packs ? grain.DeliverPackedAsync(new(whole)) : grain.DeliverAsync(whole));
         }
         catch (Exception exception)

@@ -1,11 +1,8 @@
 using System.Collections.Concurrent;
-using OrleansKv.Configuration;
-using OrleansKv.Membership;
-using OrleansKv.Pacing;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>This node's links, one to each node. The dispatcher is lazy because it uses them too. Safe on any thread.</summary>
 internal sealed class NodeLinks(

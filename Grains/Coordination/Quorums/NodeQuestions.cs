@@ -1,10 +1,8 @@
-using OrleansKv.AntiEntropy;
 using OrleansKv.Listing;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>How nodes and their replicas are asked.</summary>
 internal static class NodeQuestions

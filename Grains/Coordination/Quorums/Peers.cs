@@ -1,15 +1,11 @@
 using System.Collections.Concurrent;
-using OrleansKv.Catalog;
-using OrleansKv.Deletions;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
+using OrleansKv.Admission.Load;
+using OrleansKv.Admission.Queue;
 using OrleansKv.Replication;
-using OrleansKv.Ring;
-using OrleansKv.Time;
-using OrleansKv.Traffic;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>The cluster as this node calls it: where the replicas are, which nodes are worth a call, and how long to wait.</summary>
 internal sealed record Peers(

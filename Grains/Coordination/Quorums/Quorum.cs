@@ -1,6 +1,4 @@
-using OrleansKv.Telemetry;
-
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>
 /// Counts the answers of the replicas that one request asks. It is decided when enough have answered, or when all have answered or failed.

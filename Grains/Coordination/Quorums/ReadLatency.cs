@@ -1,4 +1,4 @@
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>
 /// How long answers have lately taken: a histogram whose counts are halved every so many answers, so that the last few windows weigh most. Recorded

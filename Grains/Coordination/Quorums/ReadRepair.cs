@@ -1,9 +1,6 @@
-using OrleansKv.Configuration;
-using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
+using OrleansKv.Admission.Memory;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>
 /// Sends stale replicas what a read has found newer. Bounded per node: what is over the bound is skipped and counted, and a later read finds it again.

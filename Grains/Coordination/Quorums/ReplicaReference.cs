@@ -1,8 +1,4 @@
-using OrleansKv.Consensus;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
-
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>
 /// The way to call a replica, wherever it is. An active replica of this node is called directly. Another node's is called over the link

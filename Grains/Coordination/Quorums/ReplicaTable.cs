@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>
 /// The references to a ring's replicas, made when first asked for. Making one costs a string

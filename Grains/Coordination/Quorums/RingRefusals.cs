@@ -1,4 +1,4 @@
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>
 /// The replicas that refused one try of a request because they have another ring or catalog. This node exchanges those with all at once,

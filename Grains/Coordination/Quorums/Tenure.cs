@@ -1,4 +1,4 @@
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>The time for which this node's permissions of mint locks hold. Safe on any thread.</summary>
 internal sealed class Tenure(TimeProvider time)

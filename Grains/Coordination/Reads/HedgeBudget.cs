@@ -1,4 +1,4 @@
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Reads;
 
 /// <summary>
 /// Lets at most a share of all reads be hedged, in bursts of ten: when every replica is slow, hedges would only make them slower (Dean and Barroso, "The Tail

@@ -1,9 +1,8 @@
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Reads;
 
 /// <summary>
 /// One read that asks as many home replicas as must answer and no more: this node's own, and those of the others that lately answered soonest. Where one of them is late, fails or has a damaged value, a

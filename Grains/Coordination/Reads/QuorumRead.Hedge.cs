@@ -1,4 +1,6 @@
-namespace OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
+
+namespace OrleansKv.Coordination.Reads;
 
 /// <summary>The fallback that is asked beside a slow home replica.</summary>
 internal sealed partial class QuorumRead

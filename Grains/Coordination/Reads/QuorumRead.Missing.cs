@@ -1,6 +1,6 @@
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Reads;
 
 /// <summary>What it takes to say that a key has no value.</summary>
 internal sealed partial class QuorumRead

@@ -16,12 +16,11 @@
 //    version of a write that has not reached its quorum.
 
 using System.Runtime.InteropServices;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Reads;
 
 /// <summary>
 /// Coordinates one read. For a large value, one replica sends the value and the others send digests. It runs in the turns of one

@@ -1,6 +1,6 @@
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Reads;
 
 /// <summary>Runs a node's quorum reads, and keeps what one read learns for the next.</summary>
 internal sealed record QuorumReader(Peers Peers, ReadRepair Repair)

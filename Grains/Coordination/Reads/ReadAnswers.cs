@@ -1,6 +1,4 @@
-using OrleansKv.Versioning;
-
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Reads;
 
 /// <summary>What the replicas have answered to a read, each by its place: whole version sets and digests. Used from the turns of one grain activation only.</summary>
 internal sealed class ReadAnswers(int homes, ConflictPolicy conflict)

@@ -1,7 +1,4 @@
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
-
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Reads;
 
 /// <summary>
 /// Makes the context token and the entity tag of a read. Each takes a cryptographic hash, so those of keys that are read often are kept.

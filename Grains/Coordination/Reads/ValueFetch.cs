@@ -1,6 +1,6 @@
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Reads;
 
 /// <summary>
 /// Gets the values in a read whose replicas were asked for digests, but one. Where that one has all that the quorum knows, nothing more is asked; where it

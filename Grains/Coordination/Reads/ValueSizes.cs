@@ -1,4 +1,4 @@
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Reads;
 
 /// <summary>
 /// How many bytes of values a key had when it was last read, roughly: keys share slots, so that the table has a fixed size. To be wrong costs

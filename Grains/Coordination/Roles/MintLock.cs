@@ -12,11 +12,10 @@
 // 5. A replica that is down or does not answer in time is passed over, so the lock never makes a range unwritable. The price is that a
 //    crash, a stall or a partition can let two conditional writes both succeed. Linearizable buckets use consensus instead.
 
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Roles;
 
 /// <summary>One replica's side of a range's mint lock. It must be created in one of the replica's turns.</summary>
 internal sealed class MintLock(int range, Peers peers) : IMintLock

@@ -1,9 +1,9 @@
-using OrleansKv.Configuration;
-using OrleansKv.Consensus;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Roles;
 
 /// <summary>
 /// Hands the node's roles as first replica and proposer to others before an orderly stop, and takes them back at the end of its next start.

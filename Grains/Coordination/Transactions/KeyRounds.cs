@@ -1,7 +1,7 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Transactions;
 
-namespace OrleansKv.Transactions;
+namespace OrleansKv.Coordination.Transactions;
 
 /// <summary>Sends a transaction's operations to all its keys at once.</summary>
 internal static class KeyRounds

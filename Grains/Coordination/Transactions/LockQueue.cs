@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-using OrleansKv.Traffic;
+using OrleansKv.Admission.Queue;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Transactions;
 
-namespace OrleansKv.Transactions;
+namespace OrleansKv.Coordination.Transactions;
 
 /// <summary>
 /// Lets one transaction of the node at a time ask for a key's lock, in the order of arrival. The others have no table entry yet, and abort

@@ -1,8 +1,7 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Transactions;
 
-namespace OrleansKv.Transactions;
+namespace OrleansKv.Coordination.Transactions;
 
 /// <summary>Turns a client's operations into steps for each key, and the keys' answers into the client's result.</summary>
 internal sealed class OperationSteps

@@ -1,11 +1,8 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Transactions;
 
-namespace OrleansKv.Transactions;
+namespace OrleansKv.Coordination.Transactions;
 
 /// <summary>The register with the first answer to an idempotency key, and its encoding.</summary>
 internal sealed class StoredAnswer

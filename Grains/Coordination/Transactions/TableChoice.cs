@@ -1,11 +1,10 @@
 using System.Collections.Concurrent;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Transactions;
+namespace OrleansKv.Coordination.Transactions;
 
 /// <summary>Picks a transaction's table. Each key range has one for each N. Safe on any thread.</summary>
 internal sealed class TableChoice(Peers peers, ConsensusCalls links)

@@ -10,10 +10,11 @@
 // 5. A committed entry is forgotten only after all its keys are settled.
 // 6. A key's stored value is always a committed one, and the client hears of a commit only after all written keys are settled.
 
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Transactions;
 
-namespace OrleansKv.Transactions;
+namespace OrleansKv.Coordination.Transactions;
 
 /// <summary>
 /// Two-phase commit for one entry of a transaction table: prepare the keys, commit the entry, settle the keys, forget the entry.

@@ -1,6 +1,6 @@
-using OrleansKv.Coordination;
+using OrleansKv.Transactions;
 
-namespace OrleansKv.Transactions;
+namespace OrleansKv.Coordination.Transactions;
 
 /// <summary>What a client's transaction must satisfy before any replica is asked.</summary>
 internal static class TransactionRules

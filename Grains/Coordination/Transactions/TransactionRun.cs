@@ -1,8 +1,8 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Transactions;
 
-namespace OrleansKv.Transactions;
+namespace OrleansKv.Coordination.Transactions;
 
 /// <summary>Runs a plan until an attempt ends it, or its time is up. All attempts have the age of the first, so none starves.</summary>
 /// <param name="peers">The node.</param>

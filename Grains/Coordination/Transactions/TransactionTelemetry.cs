@@ -1,6 +1,6 @@
-using OrleansKv.Telemetry;
+using OrleansKv.Admission.Load;
 
-namespace OrleansKv.Transactions;
+namespace OrleansKv.Coordination.Transactions;
 
 /// <summary>The metrics of transactions.</summary>
 internal static class TransactionMetrics

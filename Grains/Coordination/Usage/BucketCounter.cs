@@ -1,9 +1,10 @@
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
-using OrleansKv.Telemetry;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Usage;
 
-namespace OrleansKv.Usage;
+namespace OrleansKv.Coordination.Usage;
 
 /// <summary>
 /// Counts buckets over the cluster. One home replica answers for each key range, so copies, hints and ranges that are still being filled

@@ -1,8 +1,8 @@
-using OrleansKv.Coordination;
-using OrleansKv.Ring;
-using OrleansKv.Telemetry;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Ring;
+using OrleansKv.Usage;
 
-namespace OrleansKv.Usage;
+namespace OrleansKv.Coordination.Usage;
 
 /// <summary>
 /// Keeps this node's writes to a bucket that evicts from outrunning the eviction. A write holds a share of the room until a count has seen

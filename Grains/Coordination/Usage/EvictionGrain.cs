@@ -1,9 +1,10 @@
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
 using OrleansKv.Storage.Index;
-using OrleansKv.Telemetry;
+using OrleansKv.Usage;
 
-namespace OrleansKv.Usage;
+namespace OrleansKv.Coordination.Usage;
 
 /// <summary>
 /// Runs rounds of eviction for the buckets that choose this node. A round counts, merges the offers of all nodes, and has each evict its

@@ -1,9 +1,11 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Writes;
+using OrleansKv.Topology.Ring;
+using OrleansKv.Usage;
 
-namespace OrleansKv.Usage;
+namespace OrleansKv.Coordination.Usage;
 
 /// <summary>
 /// Lets keys expire early. Each is an ordinary conditional write, so replicas, feeds and links learn of it as of any other, and a client's

@@ -1,7 +1,6 @@
-using OrleansKv.Catalog;
-using OrleansKv.Usage;
+using OrleansKv.Coordination.Buckets;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Usage;
 
 /// <summary>Finds the buckets whose N is below the cluster's default. New nodes do not give them more copies.</summary>
 internal sealed class FewerCopies(NodeCatalog catalog, BucketLookup lookup, BucketCounter counter)

@@ -1,11 +1,11 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
-using OrleansKv.Ring;
 using OrleansKv.Storage.Index;
+using OrleansKv.Topology.Ring;
+using OrleansKv.Usage;
 
-namespace OrleansKv.Usage;
+namespace OrleansKv.Coordination.Usage;
 
 /// <summary>Answers from the totals that the index has in memory, and counts for this node's quota checks.</summary>
 internal sealed class NodeUsageGrain(

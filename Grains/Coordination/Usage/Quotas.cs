@@ -1,8 +1,8 @@
 using System.Globalization;
-using OrleansKv.Coordination;
-using OrleansKv.Telemetry;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Usage;
 
-namespace OrleansKv.Usage;
+namespace OrleansKv.Coordination.Usage;
 
 /// <summary>
 /// Refuses clients' writes to a bucket that has reached its quota. A count gives this node its share of the room that is left. It counts

@@ -1,6 +1,7 @@
 using OrleansKv.Storage.Index;
+using OrleansKv.Usage;
 
-namespace OrleansKv.Usage;
+namespace OrleansKv.Coordination.Usage;
 
 /// <summary>
 /// Finds the keys of a bucket that expire soonest in one key range. They share their queue with other buckets, and with evicted keys that

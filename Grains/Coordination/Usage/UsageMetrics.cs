@@ -1,11 +1,12 @@
 using System.Diagnostics.Metrics;
 using System.Runtime.InteropServices;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
+using OrleansKv.Admission.Load;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Storage.Index;
-using OrleansKv.Telemetry;
+using OrleansKv.Usage;
 
-namespace OrleansKv.Usage;
+namespace OrleansKv.Coordination.Usage;
 
 internal static class UsageMetrics
 {

@@ -1,7 +1,7 @@
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Listing;
+namespace OrleansKv.Coordination.Walks;
 
 /// <summary>The key ranges in which a listing would find no key of a bucket. Each is judged by the replicas that it would ask.</summary>
 internal sealed class EmptyRanges(Peers peers, ReplicaTable table, int n, NeededReplicas needed, RangeHolders first, RangeHolders second)

@@ -1,6 +1,7 @@
+using OrleansKv.Listing;
 using OrleansKv.Storage;
 
-namespace OrleansKv.Listing;
+namespace OrleansKv.Coordination.Walks;
 
 /// <summary>A key that replicas have listed.</summary>
 /// <param name="Name">The key.</param>

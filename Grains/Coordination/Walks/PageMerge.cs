@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace OrleansKv.Listing;
+namespace OrleansKv.Coordination.Walks;
 
 /// <summary>One replica's keys in the ordinal order of their names. A page that is not the last has at least one key.</summary>
 internal readonly record struct SortedPage<T>(IReadOnlyList<T> Keys, bool IsLast, bool IsHome = true);

@@ -1,7 +1,8 @@
-using OrleansKv.Coordination;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Listing;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Listing;
+namespace OrleansKv.Coordination.Walks;
 
 /// <summary>Which nodes may hold keys of each range. It takes one call to a node, and saves those to its empty replicas.</summary>
 /// <param name="Answered">The nodes that have answered under the caller's ring. The others may hold any range.</param>

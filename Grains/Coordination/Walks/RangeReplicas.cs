@@ -1,13 +1,8 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Membership;
-using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Listing;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Listing;
+namespace OrleansKv.Coordination.Walks;
 
 /// <summary>A replica's answer.</summary>
 /// <param name="Node">Its node.</param>

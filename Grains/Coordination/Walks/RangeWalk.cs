@@ -11,9 +11,7 @@
 // 4. The cursor passes a position only when every key up to it has been returned. A failure, a full page and the deadline all end the walk
 //    before the first key that it has not returned, and pages that were read ahead of that key are discarded.
 // 5. A walk reads at least one range, however late it is, so a caller that follows the cursor makes progress.
-using OrleansKv.Coordination;
-
-namespace OrleansKv.Listing;
+namespace OrleansKv.Coordination.Walks;
 
 /// <summary>A position in a walk: after a name of a key range, or at the range's start if the name is null.</summary>
 internal readonly record struct WalkCursor(int Range, string? After = null);

@@ -1,8 +1,7 @@
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Writes;
 
 /// <summary>
 /// Watches replicas that were given up while they were minting a write's dot, or whose stores refused it. One that stored the write after all has made

@@ -17,12 +17,11 @@
 // 6. A failed write is not rolled back, and may become visible later. The outcome says that it is stored nowhere only if no replica can
 //    have minted it.
 
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Writes;
 
 /// <summary>Coordinates one write. It runs in the turns of one coordinator activation.</summary>
 internal sealed class QuorumWrite

@@ -1,7 +1,6 @@
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Writes;
 
 /// <summary>What a client wants written. The members mean what those of <see cref="WriteCommand"/> mean.</summary>
 internal readonly record struct WriteIntent(

@@ -1,11 +1,9 @@
 using System.Numerics;
 using System.Runtime.InteropServices;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Writes;
 
 /// <summary>
 /// The coordinator's part in honoring idempotency keys outside linearizable buckets. The replica that mints a write looks for its id among

@@ -1,7 +1,6 @@
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Coordination.Writes;
 
 /// <summary>Which replica mints a write's version. Each value promises all that the ones before it do.</summary>
 internal enum Minter

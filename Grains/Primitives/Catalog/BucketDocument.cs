@@ -1,10 +1,8 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using OrleansKv.DataTypes;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Primitives.Catalog;
 
 /// <summary>
 /// The stored form of bucket properties: JSON, with the texts that the HTTP API uses. One without a time to live, or a type, stands for

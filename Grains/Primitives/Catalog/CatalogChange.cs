@@ -1,11 +1,10 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using OrleansKv.Access;
-using OrleansKv.Coordination;
 using OrleansKv.Deletions;
 using OrleansKv.Replication;
 
-namespace OrleansKv.Catalog;
+namespace OrleansKv.Primitives.Catalog;
 
 /// <summary>The entries that one change replaces. The names of the properties are stored.</summary>
 internal sealed record CatalogChange

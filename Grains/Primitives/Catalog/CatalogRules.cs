@@ -1,10 +1,8 @@
 using OrleansKv.Access;
-using OrleansKv.Coordination;
 using OrleansKv.Deletions;
 using OrleansKv.Replication;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Catalog;
+namespace OrleansKv.Primitives.Catalog;
 
 /// <summary>
 /// How the catalog may change. Pure. A proposer does not always hear that its change was decided, and then runs the rule again. So no
@@ -39,7 +37,7 @@ internal static class CatalogRules
         last is not null && (last.Version > 1 || CatalogState.Empty.Apply(last).Level != FeatureLevel.BeforeCatalog);
 
     /// <summary>What says where and how keys are stored. It changes only while a bucket has none, except that N can rise.</summary>
-    public static (int N, DataTypes.DataType? Type, bool IsLinearizable) Kind(this BucketProperties bucket) =>
+    public static (int N, DataType? Type, bool IsLinearizable) Kind(this BucketProperties bucket) =>
         (bucket.N, bucket.Type, bucket.Consistency == Consistency.Linearizable);
 
     /// <summary>Sets properties if the entry is still as seen. A change of kind only reserves the bucket.</summary>

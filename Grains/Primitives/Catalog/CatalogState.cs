@@ -2,7 +2,7 @@ using OrleansKv.Access;
 using OrleansKv.Deletions;
 using OrleansKv.Replication;
 
-namespace OrleansKv.Catalog;
+namespace OrleansKv.Primitives.Catalog;
 
 /// <summary>One version of the cluster's metadata. Immutable: the same changes in the same order give the same state.</summary>
 internal sealed record CatalogState

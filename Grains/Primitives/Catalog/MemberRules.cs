@@ -1,7 +1,6 @@
 using OrleansKv.Access;
-using OrleansKv.Ring;
 
-namespace OrleansKv.Catalog;
+namespace OrleansKv.Primitives.Catalog;
 
 /// <summary>
 /// How the catalog follows what the members say of themselves. Pure.

@@ -1,4 +1,4 @@
-namespace OrleansKv.Catalog;
+namespace OrleansKv.Primitives.Catalog;
 
 /// <summary>
 /// Makes copies of a cluster's stores a cluster of their own. The new identity is the random part of the old one, a hyphen and a name. So

@@ -1,11 +1,6 @@
 using System.Collections.Concurrent;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Deletions;
-using OrleansKv.Replication;
 
-namespace OrleansKv.Catalog;
+namespace OrleansKv.Primitives.Catalog;
 
 /// <summary>The version of the catalog by which this node serves requests. Reads take no lock.</summary>
 internal sealed class NodeCatalog(DeletionTable deletions, ReplicationTable replication)

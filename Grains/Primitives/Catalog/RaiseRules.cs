@@ -1,6 +1,4 @@
-using OrleansKv.Coordination;
-
-namespace OrleansKv.Catalog;
+namespace OrleansKv.Primitives.Catalog;
 
 /// <summary>The catalog's three steps in raising a bucket's N (docs/internals/ring-changes.md). Pure.</summary>
 internal static class RaiseRules

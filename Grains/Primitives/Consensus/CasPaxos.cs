@@ -1,7 +1,6 @@
 using System.Numerics;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Primitives.Consensus;
 
 /// <summary>
 /// The rules of CASPaxos (Rystsov, "CASPaxos: Replicated State Machines without logs", section 2.2), without I/O. One promise covers a
@@ -39,7 +38,7 @@ internal static class CasPaxos
 /// The acceptors of a term. A set of them is a bit mask, and the proposer's own acceptor is the first. Every quorum includes that one, so
 /// a replica that is rebuilt from all others gets back each vote that can still count.
 /// </summary>
-internal sealed class Quorums
+internal sealed class AcceptorQuorums
 {
     public const int Own = 1;
 
@@ -48,7 +47,7 @@ internal sealed class Quorums
 
     /// <summary>While the range moves it has other homes too, and both phases need a majority of each list.</summary>
     /// <remarks><paramref name="otherN"/>: the N of those, while the bucket's N rises.</remarks>
-    public Quorums(string proposer, int n, ImmutableArray<string> homes, ImmutableArray<string> otherHomes, int? otherN = null)
+    public AcceptorQuorums(string proposer, int n, ImmutableArray<string> homes, ImmutableArray<string> otherHomes, int? otherN = null)
     {
         Nodes = [.. homes.Take(n).Prepend(proposer).Union(otherHomes.Take(otherN ?? n))];
         (_homes, _otherHomes) = (SideOf(homes, n), SideOf(otherHomes, otherN ?? n));

@@ -1,6 +1,4 @@
-using OrleansKv.Coordination;
-
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Primitives.Consensus;
 
 /// <summary>
 /// The learner of Paxos: it tells from what the acceptors hold whether a state is chosen, without a round of its own. Feeds, backups and

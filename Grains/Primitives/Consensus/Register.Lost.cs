@@ -1,8 +1,7 @@
 using System.Text;
-using OrleansKv.Redis;
-using OrleansKv.Versioning;
+using OrleansKv.Redis.Commands;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Primitives.Consensus;
 
 /// <summary>A key that all replicas have lost to damage. Only an operation that does not depend on its value may run.</summary>
 internal sealed partial class Register

@@ -1,7 +1,6 @@
 using OrleansKv.Transactions;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Primitives.Consensus;
 
 /// <summary>The change functions for a key in a transaction, and for a transaction table.</summary>
 internal sealed partial class Register

@@ -2,12 +2,11 @@ using System.Globalization;
 using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Text;
-using OrleansKv.DataTypes;
 using OrleansKv.Redis;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Commands.Scripts;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Primitives.Consensus;
 
 /// <summary>The state of a linearizable key, and the change functions on it. A proposer makes one for each batch. No I/O.</summary>
 /// <param name="accepted">The state to continue from; null if there is none.</param>

@@ -1,8 +1,6 @@
 using System.Buffers;
-using OrleansKv.Transactions;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Primitives.Consensus;
 
 /// <summary>The answer to an operation with an idempotency key. Its time is in Unix seconds.</summary>
 internal readonly record struct PastAnswer(ulong Id, uint Fingerprint, AnswerKind Kind, long Revision, long Number, long At)

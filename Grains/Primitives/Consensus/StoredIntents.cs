@@ -1,7 +1,4 @@
-using OrleansKv.Transactions;
-using OrleansKv.Versioning;
-
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Primitives.Consensus;
 
 /// <summary>For those who read a register's record without its proposer.</summary>
 internal static class StoredIntents

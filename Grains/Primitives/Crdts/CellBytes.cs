@@ -2,9 +2,8 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Text;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Primitives.Crdts;
 
 /// <summary>How cells write numbers and bytes, and read them: strictly, since what is stored must mean the same for ever.</summary>
 internal static class CellBytes

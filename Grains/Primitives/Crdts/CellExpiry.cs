@@ -1,7 +1,6 @@
 using System.Buffers;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Primitives.Crdts;
 
 /// <summary>How long the content of one or more cells lives. The default is for ever.</summary>
 /// <param name="Window">The latest expiry among the changes that have one, in Unix milliseconds; 0 if none has.</param>

@@ -1,7 +1,6 @@
 using System.Globalization;
-using OrleansKv.Replicas;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Primitives.Crdts;
 
 /// <summary>
 /// Names of cells: the small objects that a value of a data type consists of. Those of the bucket <c>B</c> are in the bucket

@@ -1,8 +1,7 @@
 using System.Buffers;
 using System.Text;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Primitives.Crdts;
 
 /// <summary>What a counter, or a part of it, comes to.</summary>
 /// <param name="Number">The number.</param>

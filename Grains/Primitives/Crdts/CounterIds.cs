@@ -1,8 +1,6 @@
 using System.Buffers;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Primitives.Crdts;
 
 /// <summary>The ids that the first cell of a counter has: in its shares, increments with one of them do not count.</summary>
 internal sealed class CounterIds

@@ -1,6 +1,4 @@
-using OrleansKv.Versioning;
-
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Primitives.Crdts;
 
 /// <summary>An increment that is too young to be a mere part of a sum.</summary>
 /// <param name="Id">The id of its operation.</param>

@@ -1,7 +1,3 @@
-using OrleansKv.Configuration;
-using OrleansKv.Coordination;
-using OrleansKv.Versioning;
-
 namespace OrleansKv.DataTypes;
 
 /// <summary>Limits of CRDTs: counters, registers, sets and maps. They bind clients, never repairs.</summary>

@@ -1,7 +1,6 @@
 using System.Buffers;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Primitives.Crdts;
 
 /// <summary>A write of which a cell holds the effect.</summary>
 /// <param name="Id">The id of its operation.</param>

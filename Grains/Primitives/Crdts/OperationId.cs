@@ -1,6 +1,4 @@
-using OrleansKv.AntiEntropy;
-
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Primitives.Crdts;
 
 /// <summary>
 /// The id of an operation as cells keep it: the hash of the client's idempotency key, in which 16 bits are flipped by a fingerprint of the

@@ -1,8 +1,7 @@
 using System.Text;
 using System.Text.Json;
-using OrleansKv.Coordination;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Primitives.Crdts;
 
 /// <summary>An operation on one cell.</summary>
 /// <param name="Path">The cell's path.</param>

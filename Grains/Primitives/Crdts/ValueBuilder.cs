@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Primitives.Crdts;
 
 /// <summary>
 /// Puts a value together from its cells, in the order of their paths. Where a field has cells of several types, because writers who

@@ -1,10 +1,7 @@
 using System.Buffers;
 using System.Globalization;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Deletions;
+namespace OrleansKv.Primitives.Deletions;
 
 /// <summary>
 /// Each version of a counter holds all earlier increments. So a node that has missed a deletion would bring the old count back with one

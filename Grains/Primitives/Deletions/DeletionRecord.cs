@@ -1,4 +1,6 @@
-namespace OrleansKv.Deletions;
+using OrleansKv.Deletions;
+
+namespace OrleansKv.Primitives.Deletions;
 
 /// <summary>What a node stores about deletions.</summary>
 internal sealed record DeletionRecord

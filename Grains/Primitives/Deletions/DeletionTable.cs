@@ -1,9 +1,6 @@
-using OrleansKv.Consensus;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Deletions;
 
-namespace OrleansKv.Deletions;
+namespace OrleansKv.Primitives.Deletions;
 
 /// <summary>
 /// The catalog's deletions by bucket, and what they leave of a key. Replicas name a deletion in their replies, so the table may have it

@@ -1,4 +1,4 @@
-namespace OrleansKv.Pacing;
+namespace OrleansKv.Primitives.Pacing;
 
 /// <summary>A limit in bytes per second, which may change at any time. Not safe for concurrent use.</summary>
 internal sealed class BandwidthLimit(Func<double> bytesPerSecond, TimeProvider time)

@@ -1,6 +1,4 @@
-using OrleansKv.Telemetry;
-
-namespace OrleansKv;
+namespace OrleansKv.Primitives.Pacing;
 
 /// <summary>Runs work that may fail in any way, such as a call to another node. The caller is told why, and goes on.</summary>
 internal static class Fallible

@@ -1,4 +1,4 @@
-namespace OrleansKv.Pacing;
+namespace OrleansKv.Primitives.Pacing;
 
 /// <summary>
 /// Whether clients of this node wait longer than usual. Times are taken together a short while at a time, by their quadratic mean, in which the slow ones weigh most. What is usual follows quickly when

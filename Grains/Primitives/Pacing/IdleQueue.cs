@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 
-namespace OrleansKv.Pacing;
+namespace OrleansKv.Primitives.Pacing;
 
 /// <summary>
 /// Holds batches back while the thread pool has other work: that work may add calls to them. A message or a sync costs more than the

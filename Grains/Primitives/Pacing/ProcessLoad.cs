@@ -1,4 +1,4 @@
-namespace OrleansKv.Pacing;
+namespace OrleansKv.Primitives.Pacing;
 
 /// <summary>
 /// Counts the requests that a front door hands to several nodes in its process. These nodes share the cores. So each of them counts as

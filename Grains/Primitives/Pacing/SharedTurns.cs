@@ -1,4 +1,4 @@
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Primitives.Pacing;
 
 /// <summary>
 /// Runs all steps that wait for a grain in one turn. On the grain's own scheduler, each await of each request takes a task and a turn.

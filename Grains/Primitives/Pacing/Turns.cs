@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Primitives.Pacing;
 
 /// <summary>
 /// The turns of one activation, for callers in its process. What they ask takes a turn like any other call, but no message, which costs more than

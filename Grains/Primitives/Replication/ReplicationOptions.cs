@@ -1,4 +1,3 @@
-using OrleansKv.Configuration;
 using OrleansKv.Security;
 
 namespace OrleansKv.Replication;

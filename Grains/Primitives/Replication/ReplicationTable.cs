@@ -1,7 +1,7 @@
-using OrleansKv.Coordination;
 using OrleansKv.Deletions;
+using OrleansKv.Replication;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Primitives.Replication;
 
 /// <summary>The links, checkpoints and copies that a node knows. Safe for concurrent use; reads take no lock.</summary>
 internal sealed class ReplicationTable(ReplicationOptions options)

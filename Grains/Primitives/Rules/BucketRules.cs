@@ -1,7 +1,4 @@
-using OrleansKv.DataTypes;
-using OrleansKv.Versioning;
-
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Primitives.Rules;
 
 /// <summary>What bucket properties must satisfy.</summary>
 internal static class BucketRules

@@ -1,5 +1,4 @@
-using OrleansKv.Catalog;
-using OrleansKv.Configuration;
+using OrleansKv.Admission.Memory;
 
 namespace OrleansKv.Coordination;
 
@@ -94,7 +93,7 @@ public sealed record CoordinationOptions
     /// Properties of a bucket that has none. Set its parts, such as the replication factor <c>DefaultBucket:N=2</c> or
     /// <c>DefaultBucket:R:Kind=one</c>. N may exceed the number of nodes. Default N 3, R and W quorum, siblings, eventual.
     /// </summary>
-    public BucketProperties DefaultBucket { get; init; } = new(3, QuorumSize.Quorum, QuorumSize.Quorum, Versioning.ConflictPolicy.Siblings, Consistency.Eventual);
+    public BucketProperties DefaultBucket { get; init; } = new(3, QuorumSize.Quorum, QuorumSize.Quorum, ConflictPolicy.Siblings, Consistency.Eventual);
 
     /// <summary>The properties of a bucket that has none of its own in a cluster of that many nodes: one of fewer than N keeps a replica on each.</summary>
     public BucketProperties DefaultBucketAmong(int nodes) => nodes < DefaultBucket.N ? DefaultBucket with { N = nodes } : DefaultBucket;

@@ -1,6 +1,4 @@
-using OrleansKv.Versioning;
-
-namespace OrleansKv.Replicas;
+namespace OrleansKv.Primitives.Rules;
 
 /// <summary>Judges a conditional write against a version set.</summary>
 internal static class PreconditionCheck

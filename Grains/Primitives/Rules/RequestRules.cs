@@ -1,8 +1,7 @@
 using System.Text;
 using OrleansKv.Listing;
-using OrleansKv.Replicas;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Primitives.Rules;
 
 /// <summary>What a client's request must satisfy before any replica is asked. The limits bind clients, never repairs.</summary>
 internal static class RequestRules

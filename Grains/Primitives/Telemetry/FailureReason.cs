@@ -1,4 +1,4 @@
-namespace OrleansKv.Telemetry;
+namespace OrleansKv.Primitives.Telemetry;
 
 /// <summary>Why something failed, in a line.</summary>
 internal static class FailureReason

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Runtime.CompilerServices;
 
-namespace OrleansKv.Telemetry;
+namespace OrleansKv.Primitives.Telemetry;
 
 /// <summary>The metrics of OrleansKv, on one meter. No tag ever holds a key or a value.</summary>
 internal static class KvMetrics

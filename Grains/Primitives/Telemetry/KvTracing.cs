@@ -1,8 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
-using OrleansKv.Coordination;
 
-namespace OrleansKv.Telemetry;
+namespace OrleansKv.Primitives.Telemetry;
 
 /// <summary>The traces of OrleansKv, from one activity source. No tag ever holds a key, a bucket or a value.</summary>
 internal static class KvTracing

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace OrleansKv.Telemetry;
+namespace OrleansKv.Primitives.Telemetry;
 
 /// <summary>
 /// Takes a trace along with the calls of grains, in the way of Orleans' own propagation. That makes spans of every call, and has to be

@@ -1,8 +1,7 @@
 using System.Buffers;
 using System.Text;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Transactions;
+namespace OrleansKv.Primitives.Transactions;
 
 /// <summary>Writes the stored records of transactions. Numbers are varints, and bytes follow their length.</summary>
 internal sealed class FieldWriter

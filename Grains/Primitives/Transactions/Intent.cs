@@ -1,7 +1,6 @@
-using OrleansKv.Consensus;
-using OrleansKv.Versioning;
+using OrleansKv.Transactions;
 
-namespace OrleansKv.Transactions;
+namespace OrleansKv.Primitives.Transactions;
 
 /// <summary>The state that a key takes if its transaction commits. The time is in Unix milliseconds.</summary>
 internal sealed record StagedWrite(ValueContent Content, long Revision, long Written);

@@ -1,6 +1,6 @@
-using OrleansKv.Replicas;
+using OrleansKv.Transactions;
 
-namespace OrleansKv.Transactions;
+namespace OrleansKv.Primitives.Transactions;
 
 /// <summary>What another node needs to clean up after a transaction's coordinator.</summary>
 /// <param name="Started">Completes the <see cref="TransactionId"/>.</param>

@@ -1,9 +1,7 @@
 using System.Globalization;
-using OrleansKv.Consensus;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Transactions;
 
-namespace OrleansKv.Transactions;
+namespace OrleansKv.Primitives.Transactions;
 
 /// <summary>The numbers are stored.</summary>
 internal enum TransactionState

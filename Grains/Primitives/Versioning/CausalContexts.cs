@@ -1,4 +1,4 @@
-namespace OrleansKv.Versioning;
+namespace OrleansKv.Primitives.Versioning;
 
 /// <summary>
 /// The algebra of causal contexts: sets of dots under union, kept as a vector and a cloud of single dots (the causal

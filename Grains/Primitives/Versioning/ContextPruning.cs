@@ -1,4 +1,4 @@
-namespace OrleansKv.Versioning;
+namespace OrleansKv.Primitives.Versioning;
 
 /// <summary>
 /// Bounds the size of contexts. Forgetting a dot never loses a value: it can only let a replaced version that survives

@@ -4,9 +4,8 @@ using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
-using OrleansKv.Replicas;
 
-namespace OrleansKv.Versioning;
+namespace OrleansKv.Primitives.Versioning;
 
 /// <summary>
 /// Turns contexts into the opaque text that clients carry from a read to a write, and back. A token is base64url of: a

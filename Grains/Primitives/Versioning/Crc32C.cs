@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Numerics;
 
-namespace OrleansKv.Versioning;
+namespace OrleansKv.Primitives.Versioning;
 
 /// <summary>CRC32C (RFC 3720, appendix B.4) over bytes. Start with <see cref="uint.MaxValue"/> and complement the result.</summary>
 internal static class Crc32C

@@ -1,4 +1,4 @@
-namespace OrleansKv.Versioning;
+namespace OrleansKv.Primitives.Versioning;
 
 /// <summary>
 /// A hybrid logical clock (Kulkarni et al., "Logical Physical Clocks", 2014): readings follow physical time,

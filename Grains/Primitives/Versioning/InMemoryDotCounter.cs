@@ -1,4 +1,4 @@
-namespace OrleansKv.Versioning;
+namespace OrleansKv.Primitives.Versioning;
 
 /// <summary>A counter that lasts as long as the object, for stores that keep nothing. Safe for concurrent use.</summary>
 /// <param name="actor">The actor; its epoch must be new whenever the counter is.</param>

@@ -1,4 +1,4 @@
-namespace OrleansKv.Versioning;
+namespace OrleansKv.Primitives.Versioning;
 
 /// <summary>The values of a version set, apart from its causality.</summary>
 internal static class LiveValues

@@ -1,8 +1,6 @@
 using System.Globalization;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Consensus;
+namespace OrleansKv.Primitives.Versioning;
 
 /// <summary>
 /// Stores an accepted proposal as a version set with one actor, whose counter is made from the ballot. So the usual join keeps the higher

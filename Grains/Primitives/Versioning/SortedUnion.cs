@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace OrleansKv.Versioning;
+namespace OrleansKv.Primitives.Versioning;
 
 /// <summary>Joins sorted lists, such as the vectors of contexts and the parts of cells.</summary>
 internal static class SortedUnion

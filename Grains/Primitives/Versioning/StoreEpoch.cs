@@ -1,4 +1,4 @@
-namespace OrleansKv.Versioning;
+namespace OrleansKv.Primitives.Versioning;
 
 /// <summary>Makes the epochs of stores.</summary>
 internal static class StoreEpoch

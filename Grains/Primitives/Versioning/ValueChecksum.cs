@@ -1,7 +1,7 @@
 using System.Numerics;
 using System.Text;
 
-namespace OrleansKv.Versioning;
+namespace OrleansKv.Primitives.Versioning;
 
 /// <summary>
 /// The checksum of a value: CRC32C (RFC 3720, appendix B.4) over the bytes, the media type as UTF-8, and a trailer of the

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace OrleansKv.Versioning;
+namespace OrleansKv.Primitives.Versioning;
 
 /// <summary>Unsigned LEB128: seven bits a byte, the lowest first, the high bit on all but the last.</summary>
 internal static class Varint

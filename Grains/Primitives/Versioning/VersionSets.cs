@@ -17,9 +17,7 @@
 // A plain version vector cannot express a gap. A client that wrote beside a sibling would get a context that covers that sibling, and its
 // next write would erase a value that it never read.
 
-using OrleansKv.Consensus;
-
-namespace OrleansKv.Versioning;
+namespace OrleansKv.Primitives.Versioning;
 
 /// <summary>The operations on version sets: the merge of two, which the papers call sync, and a client's write.</summary>
 internal static class VersionSets

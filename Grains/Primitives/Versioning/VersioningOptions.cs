@@ -1,5 +1,4 @@
 using System.Text;
-using OrleansKv.Configuration;
 
 namespace OrleansKv.Versioning;
 

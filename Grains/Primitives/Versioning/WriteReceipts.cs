@@ -1,8 +1,6 @@
 using System.Runtime.InteropServices;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Replicas;
 
-namespace OrleansKv.Versioning;
+namespace OrleansKv.Primitives.Versioning;
 
 /// <summary>The write that has used an idempotency key.</summary>
 /// <param name="Dot">The version that it made, which may have been replaced since.</param>

@@ -1,8 +1,9 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using OrleansKv.Access;
 
-namespace OrleansKv.Access;
+namespace OrleansKv.Services.Access;
 
 /// <summary>Access keys as a list in JSON, for restores and in stores from before the catalog.</summary>
 internal static partial class AccessDocument

@@ -1,8 +1,8 @@
-using OrleansKv.Access.Clients;
+using OrleansKv.Access;
 using OrleansKv.Pinning;
-using OrleansKv.Time;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Access;
+namespace OrleansKv.Services.Access;
 
 /// <summary>Answers questions about access keys, and changes them, on the silo that took the call.</summary>
 internal sealed class AccessGrain(AccessLookup lookup, ClockSync clocks) : WorkerGrain, IAccessGrain, IKeyLimitsGrain, IOpenToClients

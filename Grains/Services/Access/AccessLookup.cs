@@ -1,7 +1,8 @@
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
+using OrleansKv.Access;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
 
-namespace OrleansKv.Access;
+namespace OrleansKv.Services.Access;
 
 /// <summary>Checks access keys against this node's copy of the catalog, and changes them.</summary>
 internal sealed class AccessLookup(

@@ -1,10 +1,9 @@
-using OrleansKv.Audit;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Services.Audit;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Access;
+namespace OrleansKv.Services.Access;
 
 /// <summary>
 /// Asks the members for their releases and credentials, and changes the catalog by <see cref="MemberRules"/>. Neither changes while a

@@ -1,7 +1,8 @@
 using System.Security.Cryptography;
+using OrleansKv.Access;
 using OrleansKv.Storage.States;
 
-namespace OrleansKv.Access;
+namespace OrleansKv.Services.Access;
 
 /// <summary>
 /// The secrets with which this node proves that it belongs to its cluster: the keys in its settings, and a random one in its store.

@@ -1,6 +1,6 @@
-using OrleansKv.Catalog;
+using OrleansKv.Access;
 
-namespace OrleansKv.Access;
+namespace OrleansKv.Services.Access;
 
 /// <summary>
 /// Decides whom this node takes for a node of its cluster. Safe on any thread.

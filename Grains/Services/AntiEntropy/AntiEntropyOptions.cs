@@ -1,5 +1,3 @@
-using OrleansKv.Configuration;
-
 namespace OrleansKv.AntiEntropy;
 
 /// <summary>Anti-entropy compares replicas by Merkle trees and repairs them. One comparison is an exchange.</summary>

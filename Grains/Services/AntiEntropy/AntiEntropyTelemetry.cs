@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
-using OrleansKv.Telemetry;
+using OrleansKv.Admission.Load;
 
-namespace OrleansKv.AntiEntropy;
+namespace OrleansKv.Services.AntiEntropy;
 
 /// <summary>Log messages of anti-entropy: event ids 1600 to 1699.</summary>
 internal static partial class AntiEntropyLog

@@ -1,8 +1,9 @@
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Handoff;
 using OrleansKv.Pinning;
-using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Handoff;
+namespace OrleansKv.Services.AntiEntropy;
 
 /// <summary>
 /// Reads distrust a returned node's "not found" for <see cref="CoordinationOptions.CatchUpTime"/>. A node that has missed a restore needs

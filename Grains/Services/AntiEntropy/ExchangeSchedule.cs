@@ -1,9 +1,8 @@
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
-using OrleansKv.Ring;
-using OrleansKv.Transfer;
+using OrleansKv.Services.Transfer;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.AntiEntropy;
+namespace OrleansKv.Services.AntiEntropy;
 
 /// <summary>
 /// Which exchange a node begins next. Those of a repair round go first, then those that are due, the longest due first; a peer that is down is left out, and is

@@ -1,8 +1,7 @@
-using OrleansKv.Coordination;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.AntiEntropy;
+namespace OrleansKv.Services.AntiEntropy;
 
 /// <summary>
 /// Has a node meet all others: each keeps that it is there, and says whom it knows. Used from the turns of the anti-entropy grain.

@@ -10,12 +10,11 @@
 // 6. A replica that has no room for new keys still has its present keys repaired. The exchange then fails, and so does not count as a
 //    completed comparison.
 
-using OrleansKv.Replicas;
+using OrleansKv.Services.Indexes;
+using OrleansKv.Services.Transfer;
 using OrleansKv.Storage.Index;
-using OrleansKv.Transfer;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.AntiEntropy;
+namespace OrleansKv.Services.AntiEntropy;
 
 /// <summary>
 /// The initiator's side of one exchange. The two sides descend their trees in turn, each sending the children of the hashes that differed,

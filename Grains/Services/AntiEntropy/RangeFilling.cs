@@ -1,10 +1,9 @@
-using OrleansKv.Coordination;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.AntiEntropy;
+namespace OrleansKv.Services.AntiEntropy;
 
 /// <summary>
 /// Finds out whether the node has lost what it acknowledged, and sees to it that the exchanges bring it back. A store that is new says nothing by itself: so the nodes remember each other, by what tells their data directories
@@ -239,7 +238,7 @@ internal sealed class FillState
     /// <summary>True when most of the others have kept that this node is there: see <see cref="RangeCompleteness.IsRemembered"/>.</summary>
     public bool IsRemembered { get; init; }
 
-    /// <summary>What the store was known to have lost when it did: see <see cref="Storage.INodeStore.Losses"/>.</summary>
+    /// <summary>What the store was known to have lost when it did: see <see cref="INodeStore.Losses"/>.</summary>
     public string[] Losses { get; init; } = [];
 
     /// <summary>The identities of the data directories of all nodes that were met, and of this one; null in a new state.</summary>

@@ -1,8 +1,8 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.AntiEntropy;
+namespace OrleansKv.Services.AntiEntropy;
 
 /// <summary>
 /// A restored or damaged disk may hold a linearizable key that has since been deleted and reaped. Repair would bring it back. A rebuild

@@ -1,11 +1,9 @@
-using OrleansKv.Access.Clients;
-using OrleansKv.Membership;
 using OrleansKv.Pinning;
-using OrleansKv.Ring;
-using OrleansKv.Telemetry;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Transfer;
 
-namespace OrleansKv.AntiEntropy;
+namespace OrleansKv.Services.AntiEntropy;
 
 /// <summary>Asks the anti-entropy of every node, each for as long as one call may take, all at once.</summary>
 internal sealed class RepairGrain(

@@ -1,10 +1,10 @@
-using OrleansKv.Consensus;
-using OrleansKv.Handoff;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Services.Indexes;
+using OrleansKv.Services.Transfer;
 using OrleansKv.Storage;
 using OrleansKv.Transfer;
 
-namespace OrleansKv.AntiEntropy;
+namespace OrleansKv.Services.AntiEntropy;
 
 /// <summary>A replica's side of anti-entropy.</summary>
 internal sealed class ReplicaExchange(

@@ -1,10 +1,9 @@
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
-using OrleansKv.Ring;
-using OrleansKv.Telemetry;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Services.Transfer;
+using OrleansKv.Topology.Membership;
 using OrleansKv.Transfer;
 
-namespace OrleansKv.AntiEntropy;
+namespace OrleansKv.Services.AntiEntropy;
 
 /// <summary>
 /// Estimates how much data lacks a copy, from the sizes of ranges here and on other nodes. A node counts what it has yet to fetch. What a

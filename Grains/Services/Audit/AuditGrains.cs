@@ -1,11 +1,12 @@
-using OrleansKv.Access.Clients;
-using OrleansKv.Coordination;
+using OrleansKv.Admission.Gate;
+using OrleansKv.Admission.Queue;
+using OrleansKv.Audit;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
 using OrleansKv.Storage.States;
-using OrleansKv.Telemetry;
-using OrleansKv.Traffic;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Audit;
+namespace OrleansKv.Services.Audit;
 
 /// <summary>
 /// A node's copy of the audit trail: a grow-only set, of which the newest entries are kept. It is not in the catalog, because drains and
@@ -113,7 +114,7 @@ internal sealed class AuditTrail(Peers peers, NodeLinks links, ILogger<AuditTrai
 
     /// <summary>Records a change of that catalog version which no client has asked for. Nodes that all record it make one entry.</summary>
     public Task RecordSharedAsync(string action, long version, bool isSure) =>
-        RecordAsync((long)(Ring.KeyPosition.Of($"{version}", action) >> 74), default, action, isSure);
+        RecordAsync((long)(KeyPosition.Of($"{version}", action) >> 74), default, action, isSure);
 
     private async Task RecordAsync(long id, Requester who, string action, bool isSure)
     {

@@ -1,16 +1,16 @@
 using System.Text;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using OrleansKv.Access.Clients;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Changes;
-using OrleansKv.Configuration;
-using OrleansKv.Coordination;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Backup;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
-using OrleansKv.Ring;
+using OrleansKv.Services.Changes.Journals;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>Serves <c>kv backup</c>.</summary>
 internal sealed class BackupGrain(

@@ -1,9 +1,10 @@
-using OrleansKv.Coordination;
-using OrleansKv.Listing;
-using OrleansKv.Membership;
-using OrleansKv.Ring;
+using OrleansKv.Backup;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Walks;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>
 /// Finds the fallbacks that a backup's page must read. A node that had no key of a range after the pass began gets no earlier write of it:

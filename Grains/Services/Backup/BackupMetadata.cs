@@ -1,10 +1,8 @@
 using System.Text.Json;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Deletions;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>The newest catalog, ring and deletions in the copies of one backup. A node that was down lacks what others know.</summary>
 internal sealed class BackupMetadata

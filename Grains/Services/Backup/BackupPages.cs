@@ -1,20 +1,15 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
+using OrleansKv.Backup;
 using OrleansKv.Configuration;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
-using OrleansKv.Telemetry;
-using OrleansKv.Transactions;
-using OrleansKv.Transfer;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Services.Changes.Journals;
+using OrleansKv.Services.Transfer;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>
 /// Makes a backup's pages: it reads an interval of hashes or some keys from their holders, and merges the copies. Safe for any grain.

@@ -1,7 +1,6 @@
-using OrleansKv.Coordination;
-using OrleansKv.Telemetry;
+using OrleansKv.Coordination.Quorums;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>Log messages of backups: event ids 1940 to 1949.</summary>
 internal static partial class BackupLog

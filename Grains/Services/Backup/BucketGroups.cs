@@ -1,7 +1,7 @@
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
+using OrleansKv.Backup;
+using OrleansKv.Coordination.Buckets;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>Buckets with the same redundancy, and their names for a message.</summary>
 internal sealed record BucketGroup(IEnumerable<string> Buckets, string Names, Redundancy Redundancy);

@@ -10,14 +10,10 @@
 //    the keys of undecided transactions again.
 // 5. A later record of a key replaces the earlier ones. So a cut that fails is simply made again, and its records do no harm.
 
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
+using OrleansKv.Backup;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>The calls of a backup. Each is repeated until it has an answer.</summary>
 internal interface IBackupCalls

@@ -1,10 +1,8 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Consensus;
 using OrleansKv.Transactions;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>A key's merged record in a page. A register is sure if it is known to be chosen: see <see cref="Learner"/>.</summary>
 internal sealed record PageRecord(KeyVersions Record, bool IsSure = true);

@@ -1,10 +1,10 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
-using OrleansKv.Telemetry;
+using OrleansKv.Backup;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Services.Changes.Journals;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>
 /// Makes cuts. Each node notes its state and holds its votes, and is released only after the others have answered. So there is a moment

@@ -1,12 +1,13 @@
-using OrleansKv.Catalog;
+using OrleansKv.Backup;
 using OrleansKv.Changes;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
-using OrleansKv.Telemetry;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Services.Changes.Journals;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>Reads the histories of all nodes, and judges whether they name every changed key. For the turns of a grain.</summary>
 internal sealed class ClusterHistory(

@@ -1,8 +1,6 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Versioning;
+using OrleansKv.Backup;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>The properties of a bucket that say which nodes have its acknowledged writes.</summary>
 internal readonly record struct Redundancy(int N, int W, Consistency Consistency, bool IsLocal)

@@ -1,11 +1,6 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Deletions;
+using OrleansKv.Services.SetAside;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>Fits records to the catalog of a backup, which may be later than they are. Pure.</summary>
 internal sealed class PointRecords

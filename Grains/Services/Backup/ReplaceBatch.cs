@@ -1,12 +1,14 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Membership;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
+using OrleansKv.Backup;
+using OrleansKv.Coordination.Bulk;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.DataTypes;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Writes;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>
 /// Gives the keys of one request the state that it names, with the writes that clients use. It reads each key first and leaves an equal

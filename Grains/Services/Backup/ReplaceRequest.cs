@@ -1,12 +1,9 @@
 using System.Globalization;
 using System.Text;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Backup;
+using OrleansKv.Storage.Log;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>
 /// The body of <see cref="RestoreStep.Compare"/> and <see cref="RestoreStep.Replace"/>: the line <c>replace BUCKET KIND RUN</c>, and

@@ -1,9 +1,9 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.DataTypes;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Writes;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>Gives a counter, a register or an element of a set the state that it had in a backup, with ordinary operations.</summary>
 /// <remarks><paramref name="run"/>: see <see cref="ReplaceRequest.Run"/>.</remarks>

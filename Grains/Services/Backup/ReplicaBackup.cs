@@ -1,13 +1,13 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
+using OrleansKv.Backup;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Services.Changes.Journals;
+using OrleansKv.Services.Indexes;
+using OrleansKv.Services.Transfer;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
-using OrleansKv.Transfer;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>A replica's side of a backup: its records in the order of their hashes. Used in the replica's turns.</summary>
 internal sealed class ReplicaBackup(

@@ -1,12 +1,10 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
-using OrleansKv.Transfer;
-using OrleansKv.Versioning;
+using OrleansKv.Backup;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Services.Transfer;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>Writes those keys of one request of a restore that fit this cluster's buckets. For the turns of a grain.</summary>
 internal sealed class RestoreBatch(Peers peers, BucketLookup buckets, Registers registers)

@@ -9,18 +9,16 @@
 // 5. A restore succeeds only when every home replica that was asked has stored the records, and hints are stored for the others.
 
 using Microsoft.Extensions.DependencyInjection;
-using OrleansKv.Access.Clients;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Configuration;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Backup;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
-using OrleansKv.Reaping;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Services.Reaping;
+using OrleansKv.Storage.Log;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>Checks what <c>kv restore</c> sends, and has it stored.</summary>
 internal sealed class RestoreGrain(IServiceProvider services) : WorkerGrain, IRestoreGrain, IRestoreStepGrain, IOpenToClients

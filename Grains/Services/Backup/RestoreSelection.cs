@@ -1,11 +1,6 @@
 using System.Buffers;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Consensus;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>The keys that a restore takes from a backup, and the bucket that they go to. Pure.</summary>
 /// <param name="bucket">Null for all.</param>

@@ -1,9 +1,10 @@
 using System.Text.Json;
 using OrleansKv.Access;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
+using OrleansKv.Backup;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Services.Access;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>
 /// Adds a backup's access keys to the cluster's own. It takes one change of the catalog, because the first key locks out a caller that

@@ -1,14 +1,13 @@
 using System.Text;
 using System.Text.Json;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
+using OrleansKv.Backup;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Deletions;
-using OrleansKv.Replication;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
+using OrleansKv.Services.Replication;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>A bucket's properties in a restore. They travel as an object, as stores from before the catalog have them.</summary>
 /// <remarks><paramref name="Written"/> is 0 for a bucket under another name. Such properties never replace a bucket's own.</remarks>

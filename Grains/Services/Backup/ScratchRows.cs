@@ -1,6 +1,7 @@
 using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>What a restore keeps for each key, in temporary files: tables of rows that are sorted by a number. The calls block.</summary>
 internal sealed class ScratchRows : IDisposable

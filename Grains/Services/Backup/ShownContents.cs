@@ -2,10 +2,8 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using OrleansKv.DataTypes;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>What readers see of a record, without its history. A replacing restore compares and writes only that. Pure.</summary>
 internal static class ShownContents

@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>
 /// Copies a node's log store while the node writes. What the copy has is what the store had at one moment, as if the machine had crashed

@@ -1,17 +1,15 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
+using OrleansKv.Backup;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Services.SetAside;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 using OrleansKv.Storage.Log;
 using OrleansKv.Storage.States;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Backup;
 
 /// <summary>
 /// Reads what a copy of a log store has of keys, and changes nothing. It indexes the copy in temporary files, so its memory

@@ -1,10 +1,11 @@
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
-using OrleansKv.Access.Clients;
+using OrleansKv.Changes;
+using OrleansKv.Coordination.Walks;
 using OrleansKv.Listing;
 using OrleansKv.Pinning;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes;
 
 /// <summary>The clients' door to the feeds, on the silo that took the request.</summary>
 [StatelessWorker(1), Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]

@@ -2,11 +2,9 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Text;
-using OrleansKv.AntiEntropy;
-using OrleansKv.DataTypes;
-using OrleansKv.Versioning;
+using OrleansKv.Changes;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes;
 
 /// <summary>How far a reader is in one node's journal.</summary>
 /// <param name="Position">The last entry that it has passed.</param>

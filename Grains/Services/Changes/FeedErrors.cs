@@ -1,6 +1,4 @@
-using OrleansKv.Coordination;
-
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes;
 
 internal static class FeedErrors
 {

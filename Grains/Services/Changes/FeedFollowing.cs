@@ -1,8 +1,10 @@
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Ring;
+using OrleansKv.Changes;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Services.Changes.Journals;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes;
 
 /// <summary>Makes a page from the journals of all nodes. Used in the turns of the journal grain.</summary>
 internal sealed class FeedFollowing(Peers peers, BucketLookup buckets, JournalCalls calls, LatestStates states, ShownStates shown)

@@ -1,8 +1,7 @@
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Listing;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Walks;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes;
 
 /// <summary>
 /// The first phase of a reader without a cursor: all that exists, range by range. The journals' positions were taken before, so they have

@@ -1,9 +1,4 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Versioning;
-
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes;
 
 /// <summary>What a reader gets of a changed key.</summary>
 internal enum FeedDetail

@@ -9,10 +9,12 @@
 // 4. A cursor expires when so many journals have gaps or are gone that a change may be in none of the others.
 // 5. The cursor is the reader's whole state, so any node can serve the next page.
 
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
+using OrleansKv.Changes;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Services.Changes.Journals;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes;
 
 /// <summary>
 /// Runs requests for changes: takes steps until there is something to answer, and waits between them. All readers of a node share the

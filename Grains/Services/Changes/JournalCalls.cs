@@ -1,7 +1,9 @@
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
+using OrleansKv.Changes;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Services.Changes.Journals;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes;
 
 /// <summary>Calls other nodes for the readers of this one. Used in the turns of the journal grain.</summary>
 internal sealed class JournalCalls(Peers peers, ILogger<JournalGrain> logger)

@@ -1,10 +1,7 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
+using OrleansKv.Changes;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes;
 
 internal enum KeyOutcome
 {

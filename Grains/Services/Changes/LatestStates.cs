@@ -1,8 +1,8 @@
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Changes;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Services.Changes.Journals;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes;
 
 /// <summary>
 /// Reads the states of changed keys, with one message for each node. A state is delivered only once a quorum holds it. So no later read or

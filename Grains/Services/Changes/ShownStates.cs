@@ -1,10 +1,9 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.DataTypes;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes;
 
 /// <summary>Turns stored states into what a reader gets: live values, chosen registers and whole CRDTs.</summary>
 internal sealed class ShownStates(Peers peers, QuorumReader reader, Registers registers, ValueMerges merges, DataTypeOptions limits)

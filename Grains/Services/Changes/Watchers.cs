@@ -1,8 +1,9 @@
 using System.Diagnostics;
-using OrleansKv.Coordination;
-using OrleansKv.Ring;
+using OrleansKv.Changes;
+using OrleansKv.Services.Changes.Journals;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes;
 
 /// <summary>
 /// Wakes the waiting readers of a node. One long poll for each bucket and peer serves them all, and a reader wakes only for its prefix.

@@ -1,7 +1,6 @@
-using OrleansKv.Replicas;
 using OrleansKv.Storage.States;
 
-namespace OrleansKv.Deletions;
+namespace OrleansKv.Services.Deletions;
 
 /// <summary>
 /// Keeps a node's sweeps in its store, with their deletions. They are read before the silo takes calls, so that a replica never takes back

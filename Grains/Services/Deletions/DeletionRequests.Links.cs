@@ -1,7 +1,6 @@
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
+using OrleansKv.Deletions;
 
-namespace OrleansKv.Deletions;
+namespace OrleansKv.Services.Deletions;
 
 /// <summary>Deletions in buckets that another cluster sends.</summary>
 internal sealed partial class DeletionRequests

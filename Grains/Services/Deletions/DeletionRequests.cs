@@ -12,15 +12,14 @@
 // 5. A finished deletion is forgotten only while all nodes answer, none must sweep for it, and no link still needs it. It stays at least
 //    for ConfirmedFor, and for the grace period too unless the table is over half full.
 
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Deletions;
 using OrleansKv.Reaping;
-using OrleansKv.Replication;
-using OrleansKv.Ring;
-using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Deletions;
+namespace OrleansKv.Services.Deletions;
 
 /// <summary>Starts a deletion: reads the clocks of the nodes, and adds a range tombstone at the latest one to the catalog.</summary>
 internal sealed partial class DeletionRequests(

@@ -1,7 +1,8 @@
 using System.Diagnostics.Metrics;
-using OrleansKv.Telemetry;
+using OrleansKv.Admission.Load;
+using OrleansKv.Deletions;
 
-namespace OrleansKv.Deletions;
+namespace OrleansKv.Services.Deletions;
 
 /// <summary>Log messages of deletions: event ids 1720 to 1749. A prefix is part of a key, so it is not logged.</summary>
 internal static partial class DeletionLog

@@ -1,12 +1,11 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Deletions;
+using OrleansKv.Services.Transfer;
 using OrleansKv.Storage;
-using OrleansKv.Transfer;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Deletions;
+namespace OrleansKv.Services.Deletions;
 
 /// <summary>Removes deleted versions from this node's store, also those kept for other nodes. Runs in the sweep grain's turns.</summary>
 internal sealed class StoreSweep(

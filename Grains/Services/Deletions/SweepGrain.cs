@@ -1,12 +1,11 @@
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Deletions;
 using OrleansKv.Pinning;
 using OrleansKv.Reaping;
-using OrleansKv.Telemetry;
-using OrleansKv.Transactions;
-using OrleansKv.Versioning;
+using OrleansKv.Services.Transactions;
 
-namespace OrleansKv.Deletions;
+namespace OrleansKv.Services.Deletions;
 
 /// <summary>
 /// Sweeps this node's store for the catalog's deletions. It notes in the catalog when all nodes have done so, and forgets the deletions in

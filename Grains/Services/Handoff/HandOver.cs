@@ -12,15 +12,16 @@
 //    forgotten.
 // 6. A node that was removed from the ring sends nothing and drops nothing.
 
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Handoff;
+using OrleansKv.Services.AntiEntropy;
+using OrleansKv.Services.Indexes;
+using OrleansKv.Services.Transfer;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Transfer;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Handoff;
+namespace OrleansKv.Services.Handoff;
 
 /// <summary>
 /// Hands over the node's foreign keys, range by range: those that it took as a fallback or under an older ring, and those of ranges that

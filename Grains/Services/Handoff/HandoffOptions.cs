@@ -1,5 +1,3 @@
-using OrleansKv.Configuration;
-
 namespace OrleansKv.Handoff;
 
 /// <summary>Hinted handoff keeps writes for an unreachable node, the target. The last three settings govern ring changes.</summary>

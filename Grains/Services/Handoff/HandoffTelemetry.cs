@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
-using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
+using OrleansKv.Admission.Load;
+using OrleansKv.Handoff;
 
-namespace OrleansKv.Handoff;
+namespace OrleansKv.Services.Handoff;
 
 /// <summary>Log messages of hinted handoff.</summary>
 internal static partial class HandoffLog

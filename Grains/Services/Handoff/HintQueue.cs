@@ -1,10 +1,9 @@
-using OrleansKv.Configuration;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Handoff;
 using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Handoff;
+namespace OrleansKv.Services.Handoff;
 
 /// <summary>
 /// The hints for one node, the oldest first. A commit must not wait for the index, so new hints pass through a small buffer. Any thread

@@ -1,7 +1,6 @@
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
 
-namespace OrleansKv.Handoff;
+namespace OrleansKv.Services.Handoff;
 
 /// <summary>A key that this node keeps for another one. The write itself is in the node's replica of the range.</summary>
 /// <param name="Range">The range of the key.</param>

@@ -1,11 +1,9 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.Pacing;
-using OrleansKv.Replicas;
-using OrleansKv.Transfer;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Handoff;
+using OrleansKv.Services.AntiEntropy;
+using OrleansKv.Services.Transfer;
 
-namespace OrleansKv.Handoff;
+namespace OrleansKv.Services.Handoff;
 
 /// <summary>
 /// Sends other nodes, once they can be reached, the writes that this one keeps hints of for them: the oldest first, some at a time, and

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
-using OrleansKv.Replicas;
+using OrleansKv.Handoff;
 using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
+using OrleansKv.Storage.Index.Engines;
 
-namespace OrleansKv.Handoff;
+namespace OrleansKv.Services.Handoff;
 
 /// <summary>
 /// Which writes this node keeps for nodes that could not be reached (DeCandia et al., "Dynamo", section 4.6). The writes themselves are

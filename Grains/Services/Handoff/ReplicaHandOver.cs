@@ -1,12 +1,9 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Handoff;
+using OrleansKv.Services.Indexes;
 using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Handoff;
+namespace OrleansKv.Services.Handoff;
 
 /// <summary>A replica's side of handing over the keys of which its node is no home replica.</summary>
 internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, ReplicaCheck check, HintTable hints, CurrentRing ring)

@@ -1,6 +1,6 @@
 using OrleansKv.Storage.Index;
 
-namespace OrleansKv.AntiEntropy;
+namespace OrleansKv.Services.Indexes;
 
 /// <summary>Lists the keys of Merkle leaves from the index.</summary>
 internal static class LeafListing

@@ -1,6 +1,6 @@
 using OrleansKv.Storage.Index;
 
-namespace OrleansKv.AntiEntropy;
+namespace OrleansKv.Services.Indexes;
 
 /// <summary>
 /// A Merkle tree over given leaves (DeCandia et al., "Dynamo", section 4.7), with levels of 1, 4, 64 and 1,024 nodes. All releases must

@@ -1,11 +1,11 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
-using OrleansKv.Telemetry;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Replicas;
+namespace OrleansKv.Services.Indexes;
 
 /// <summary>Makes a replica's index fit for background work: verified if in doubt, and with the N of each bucket.</summary>
 internal sealed class ReplicaCheck(

@@ -1,8 +1,8 @@
-using OrleansKv.AntiEntropy;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Replicas;
+namespace OrleansKv.Services.Indexes;
 
 /// <summary>A replica's view of the node's index. Used in the replica's turns only, but for <see cref="GetKeysAsync"/>.</summary>
 internal sealed class ReplicaIndexes : ICommitObserver, IListingObserver, IHeldKeys

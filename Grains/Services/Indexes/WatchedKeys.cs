@@ -1,7 +1,6 @@
-using OrleansKv.AntiEntropy;
 using OrleansKv.Storage;
 
-namespace OrleansKv.Replicas;
+namespace OrleansKv.Services.Indexes;
 
 /// <summary>
 /// Some keys of a replica, as of the current turn. A lookup in the index is out of date when it returns, so commits update these until

@@ -1,14 +1,12 @@
 using Microsoft.Extensions.DependencyInjection;
-using OrleansKv.Access.Clients;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Usage;
 using OrleansKv.Pinning;
-using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
-using OrleansKv.Usage;
-using OrleansKv.Versioning;
+using OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Values;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Services.Keyspace;
 
 /// <summary>Stores imported Redis keys. Each is one write, with its value and its expiry.</summary>
 internal sealed class ImportGrain(

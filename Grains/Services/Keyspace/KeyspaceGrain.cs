@@ -11,13 +11,13 @@
 
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
-using OrleansKv.Catalog;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
-using OrleansKv.Replication;
+using OrleansKv.Redis;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Services.Keyspace;
 
 /// <summary>Creates, scans, counts and flushes Redis databases, on the node that took the command.</summary>
 [StatelessWorker(1), Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]

@@ -1,11 +1,10 @@
 using System.Collections.Concurrent;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.Listing;
-using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Redis;
+using OrleansKv.Services.Listing;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Services.Keyspace;
 
 /// <summary>A node's side of scans. One message covers many ranges, so a small database takes one round trip. Safe on any thread.</summary>
 internal sealed class NodeScan(Peers peers, RangeCompleteness completeness, ILogger<NodeScan> logger)

@@ -1,10 +1,8 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Redis;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Services.Keyspace;
 
 /// <summary>A key that may have a value.</summary>
 internal readonly record struct FoundKey(long Position, string Name, Liveness State);

@@ -1,6 +1,6 @@
-using OrleansKv.Consensus;
+using OrleansKv.Redis;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Services.Keyspace;
 
 /// <summary>Joins what a majority of a range's replicas hold. No I/O.</summary>
 /// <param name="Answers">In the order of the preference list. So the first is usually the proposer's, whose clock decides expiry.</param>

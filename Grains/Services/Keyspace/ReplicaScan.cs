@@ -1,11 +1,7 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Deletions;
-using OrleansKv.Replicas;
+using OrleansKv.Redis;
 using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Services.Keyspace;
 
 /// <summary>
 /// A replica's side of scans. The index has the keys by their hashes, and knows when they end. So a scan seldom reads a record, and a

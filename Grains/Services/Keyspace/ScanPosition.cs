@@ -1,4 +1,4 @@
-namespace OrleansKv.Redis;
+namespace OrleansKv.Services.Keyspace;
 
 /// <summary>
 /// The order of a scan: by key range, then by the top bits of the key's hash. No write or change of the ring alters it, so a position is a

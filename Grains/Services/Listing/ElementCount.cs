@@ -1,11 +1,8 @@
 using System.Buffers;
-using OrleansKv.AntiEntropy;
 using OrleansKv.Listing;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Services.Listing;
 
 /// <summary>Counts a page of a set's elements from a replica's index.</summary>
 internal static class ElementCount

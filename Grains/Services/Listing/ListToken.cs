@@ -1,11 +1,9 @@
 using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Text;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Walks;
 
-namespace OrleansKv.Listing;
+namespace OrleansKv.Services.Listing;
 
 /// <summary>A <see cref="WalkCursor"/> as clients of listings hold it.</summary>
 /// <param name="Range">The key range; 0 in the list of buckets.</param>

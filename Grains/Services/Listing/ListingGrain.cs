@@ -1,17 +1,19 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
-using OrleansKv.Access;
-using OrleansKv.Access.Clients;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Membership;
-using OrleansKv.Pacing;
+using OrleansKv.Admission.Load;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.DataTypes;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Walks;
+using OrleansKv.Listing;
 using OrleansKv.Pinning;
-using OrleansKv.Telemetry;
+using OrleansKv.Services.Access;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Listing;
+namespace OrleansKv.Services.Listing;
 
 /// <summary>
 /// Lists on the silo that took the request. Not reentrant: a node makes as many pages at once as there may be activations, and the others

@@ -1,10 +1,11 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.DataTypes;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Walks;
+using OrleansKv.Listing;
 
-namespace OrleansKv.Listing;
+namespace OrleansKv.Services.Listing;
 
 /// <summary>
 /// Lists the keys of one bucket, a key range at a time. Replicas answer from their indexes. Keys are read only where the indexes do not

@@ -1,18 +1,13 @@
 using Microsoft.Extensions.DependencyInjection;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Deletions;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Listing;
 using OrleansKv.Pinning;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
-using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Listing;
+namespace OrleansKv.Services.Listing;
 
 /// <summary>A replica's side of listings. Used in the replica's turns only.</summary>
 internal sealed class ReplicaListing(

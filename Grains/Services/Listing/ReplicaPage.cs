@@ -1,9 +1,8 @@
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
+using OrleansKv.Listing;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
 
-namespace OrleansKv.Listing;
+namespace OrleansKv.Services.Listing;
 
 /// <summary>Some keys of a replica in the order of their names. Damaged keys are among them, so that no list is short.</summary>
 /// <param name="Keys">The keys.</param>

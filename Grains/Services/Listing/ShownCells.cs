@@ -1,9 +1,7 @@
 using OrleansKv.Listing;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Services.Listing;
 
 /// <summary>What a replica tells of its cells, which are added in the order of their names.</summary>
 /// <param name="request">What is wanted.</param>

@@ -1,8 +1,10 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.DataTypes;
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Listing;
 
-namespace OrleansKv.Listing;
+namespace OrleansKv.Services.Listing;
 
 /// <summary>Lists a bucket until it meets a key with siblings. Versions that no replica holds together count too.</summary>
 internal sealed class SiblingSearch(QuorumReader reader, ValueMerges merges, DataValues values, Registers registers) : ISiblingSearch

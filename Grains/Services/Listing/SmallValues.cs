@@ -1,8 +1,7 @@
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
+using OrleansKv.Listing;
 using OrleansKv.Storage.Index;
 
-namespace OrleansKv.Listing;
+namespace OrleansKv.Services.Listing;
 
 /// <summary>
 /// Remembers the cell names of counters and small sets or maps, so that a read of one in use takes lookups and no scan. The names are a

@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Redis;
 
-namespace OrleansKv.Redis;
+namespace OrleansKv.Services.PubSub;
 
 /// <summary>
 /// Sends each command to every node, so that no node has to know another's subscriptions. The links batch the messages and leave out

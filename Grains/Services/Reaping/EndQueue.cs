@@ -1,6 +1,6 @@
 using OrleansKv.Storage.Index;
 
-namespace OrleansKv.Reaping;
+namespace OrleansKv.Services.Reaping;
 
 /// <summary>
 /// Walks the dead keys in one of a range's <see cref="IndexedKey.EndQueues"/>. All buckets share it, and the keys of one may be held up

@@ -1,9 +1,10 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Reaping;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Reaping;
+namespace OrleansKv.Services.Reaping;
 
 /// <summary>
 /// Stores a node's horizon, and takes a node that is behind it through its ranges. It sleeps while nothing changes. Runs in the turns of

@@ -14,12 +14,13 @@
 // 7. The first home replica removes its copy last. If another one fails to remove its copy, anti-entropy spreads the dead key again.
 
 using System.Collections.Concurrent;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Reaping;
+using OrleansKv.Services.AntiEntropy;
+using OrleansKv.Services.Indexes;
 using OrleansKv.Storage.Index;
 
-namespace OrleansKv.Reaping;
+namespace OrleansKv.Services.Reaping;
 
 /// <summary>The reapers of a node's active replicas, by range.</summary>
 internal sealed class RangeReapers : ConcurrentDictionary<int, RangeReaper>;

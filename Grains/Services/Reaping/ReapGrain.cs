@@ -1,12 +1,11 @@
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Reaping;
 using OrleansKv.Storage;
-using OrleansKv.Telemetry;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Reaping;
+namespace OrleansKv.Services.Reaping;
 
 /// <summary>
 /// Runs a node's rounds of reaping, which remove deleted and expired keys; pinned to the node. A round covers the ranges of which the node

@@ -1,8 +1,8 @@
-using OrleansKv.DataTypes;
-using OrleansKv.Ring;
+using OrleansKv.Reaping;
 using OrleansKv.Storage.Index;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Reaping;
+namespace OrleansKv.Services.Reaping;
 
 /// <summary>What a node has learned of the cluster at the start of a round, and the rules that follow from it. No I/O.</summary>
 /// <param name="Options">The settings.</param>

@@ -1,9 +1,9 @@
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Reaping;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Reaping;
+namespace OrleansKv.Services.Reaping;
 
 /// <summary>
 /// Gets the answers of all nodes, with which each round begins. One node asks for the rounds of all others, or the calls would grow with

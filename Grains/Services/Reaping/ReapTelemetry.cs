@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
-using OrleansKv.Telemetry;
+using OrleansKv.Admission.Load;
 
-namespace OrleansKv.Reaping;
+namespace OrleansKv.Services.Reaping;
 
 /// <summary>Log messages of reaping: event ids 1700 to 1799.</summary>
 internal static partial class ReapLog

@@ -1,10 +1,6 @@
-using OrleansKv.Consensus;
-using OrleansKv.Deletions;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Reaping;
+namespace OrleansKv.Services.Reaping;
 
 /// <summary>Which versions of an old store may have been reaped. Linearizable keys have their own floor for that. Pure.</summary>
 internal sealed class ReapedRule(KeptHorizon state, string node)

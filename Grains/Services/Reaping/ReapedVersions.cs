@@ -1,14 +1,15 @@
 using System.Collections.Concurrent;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.Deletions;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Reaping;
+using OrleansKv.Services.AntiEntropy;
+using OrleansKv.Services.Indexes;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Reaping;
+namespace OrleansKv.Services.Reaping;
 
 /// <summary>Those of a node's active replicas, by range.</summary>
 internal sealed class ReapedVersionsByRange : ConcurrentDictionary<int, ReapedVersions>;

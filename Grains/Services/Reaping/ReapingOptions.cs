@@ -1,5 +1,3 @@
-using OrleansKv.Configuration;
-
 namespace OrleansKv.Reaping;
 
 /// <summary>When tombstones and expired keys are removed for good.</summary>

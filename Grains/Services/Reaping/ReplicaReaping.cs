@@ -1,9 +1,8 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Consensus;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Reaping;
+using OrleansKv.Services.Indexes;
 
-namespace OrleansKv.Reaping;
+namespace OrleansKv.Services.Reaping;
 
 /// <summary>Every replica's side of reaping: it confirms and removes pages of dead keys. Used in the replica's turns only.</summary>
 internal sealed class ReplicaReaping(

@@ -1,4 +1,4 @@
-namespace OrleansKv.Reaping;
+namespace OrleansKv.Services.Reaping;
 
 /// <summary>
 /// Whether this node takes a restore. A backup has a copy of each node, and they come one after the other. If a value from one expired and

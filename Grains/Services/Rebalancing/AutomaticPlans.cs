@@ -1,7 +1,8 @@
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Services.Rebalancing;
 
 /// <summary>Makes one plan of the wishes that nodes with <see cref="AutoJoin"/> gossip. Used from the turns of the ring grain.</summary>
 /// <remarks><paramref name="delay"/>: how long no new wish must have come, so that nodes which start together share a plan.</remarks>

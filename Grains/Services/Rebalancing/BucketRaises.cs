@@ -1,8 +1,7 @@
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Services.Rebalancing;
 
 /// <summary>
 /// Raises the N of buckets, step by step (docs/internals/ring-changes.md). Each step is one decision on the ring or the catalog, so any

@@ -1,8 +1,7 @@
-using OrleansKv.Access.Clients;
-using OrleansKv.Catalog;
+using OrleansKv.Coordination.Catalog;
 using OrleansKv.Pinning;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Services.Rebalancing;
 
 /// <summary>Takes what clients want of plans to the ring grain of the silo that took the call.</summary>
 internal sealed class PlanGrain(ILocalSiloDetails silo, ClusterCatalog catalog, RingRecovery recovery)

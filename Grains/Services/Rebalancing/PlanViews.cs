@@ -1,9 +1,9 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Usage;
 using OrleansKv.Handoff;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Services.Rebalancing;
 
 /// <summary>Shows plans: what each one does, and how far it is.</summary>
 internal sealed class PlanViews(

@@ -1,7 +1,6 @@
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Services.Rebalancing;
 
 /// <summary>
 /// What may be lost when dead nodes are given up. An acknowledged write is on W home replicas, and the others may have missed it. So it is

@@ -14,15 +14,13 @@
 
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Handoff;
-using OrleansKv.Membership;
-using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Services.Rebalancing;
 
 /// <summary>
 /// Stages and carries out plans. Any node accepts them, and the first reachable member by name drives them. Runs in the turns of the ring

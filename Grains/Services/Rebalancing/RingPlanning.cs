@@ -1,4 +1,7 @@
-namespace OrleansKv.Ring;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Topology.Ring;
+
+namespace OrleansKv.Services.Rebalancing;
 
 /// <summary>How plans are made, committed and cancelled: each step makes the next state out of one. Pure.</summary>
 internal static class RingPlanning

@@ -1,7 +1,6 @@
-using OrleansKv.Coordination;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Services.Rebalancing;
 
 /// <summary>
 /// How key ranges move, phase by phase: a range goes on when every node that takes part has seen the phase that it is in, durably, so that requests are never more than one phase apart

@@ -1,8 +1,9 @@
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Services.Rebalancing;
 
 /// <summary>
 /// Removes a majority of the members, which no plan can do. All survivors decide that, in place of a majority. Used in the turns of the

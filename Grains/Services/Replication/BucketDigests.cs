@@ -1,9 +1,12 @@
-using OrleansKv.AntiEntropy;
 using OrleansKv.Changes;
-using OrleansKv.Coordination;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Replication;
+using OrleansKv.Services.Changes;
+using OrleansKv.Services.Changes.Journals;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>
 /// Reads this cluster's keys for a comparison. It uses the quorum reads of the change feed, so it sees what a link would send, but the
@@ -128,7 +131,7 @@ internal sealed class BucketDigests(
         return records;
 
         static bool IsAbsent(KeyState key) => key.Outcome == KeyOutcome.Settled
-            && key.Answers.TrueForAll(static answer => answer.Held.Reply.Status == Replicas.ReadStatus.Missing);
+            && key.Answers.TrueForAll(static answer => answer.Held.Reply.Status == ReadStatus.Missing);
     }
 
     private Task PauseAsync(int failures) => failures < Attempts

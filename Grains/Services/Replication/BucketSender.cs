@@ -9,15 +9,13 @@
 // 5. A range deletion is sent before the records that were written after it, and no tombstone is reaped before an active link has sent it.
 // 6. A linearizable copy takes writes from one link alone, and none from it after a promotion.
 
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Changes;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Deletions;
-using OrleansKv.Telemetry;
+using OrleansKv.Replication;
+using OrleansKv.Services.Changes;
+using OrleansKv.Services.Changes.Journals;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>
 /// Sends one bucket of one link, a page of its feed at a time. A failed page is read again and never kept: by the end of an outage, its

@@ -1,6 +1,6 @@
-using OrleansKv.Coordination;
+using OrleansKv.Replication;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>Finds what a linearizable copy has that a full copy from this cluster would not replace, or must not.</summary>
 internal sealed class CopyCheck(TimeProvider time, ReplicationTable table, LinkChannel channel, BucketDigests digests)

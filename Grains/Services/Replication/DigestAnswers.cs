@@ -1,10 +1,8 @@
-using OrleansKv.Catalog;
-using OrleansKv.Changes;
-using OrleansKv.Coordination;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
+using OrleansKv.Replication;
+using OrleansKv.Services.Changes;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>The target's side of a comparison and its repair. Each method throws <see cref="LinkFailedException"/>.</summary>
 internal sealed class DigestAnswers(

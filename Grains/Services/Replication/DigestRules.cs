@@ -2,12 +2,10 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Numerics;
 using System.Text;
-using OrleansKv.AntiEntropy;
-using OrleansKv.DataTypes;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
+using OrleansKv.Replication;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>How two clusters tell whether they hold the same. Pure. The hashes are part of the protocol.</summary>
 internal static class DigestRules

@@ -1,11 +1,10 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Backup;
-using OrleansKv.Coordination;
 using OrleansKv.Deletions;
+using OrleansKv.Replication;
+using OrleansKv.Storage.Log;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>The numbers are sent.</summary>
 internal enum BatchKind

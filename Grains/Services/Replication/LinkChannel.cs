@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Ring;
+using OrleansKv.Replication;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>
 /// Calls a link's target beside the bucket's sender, at any URL that works. Each method throws <see cref="LinkFailedException"/>.

@@ -1,8 +1,9 @@
-using OrleansKv.Coordination;
-using OrleansKv.Deletions;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Replication;
+using OrleansKv.Services.Deletions;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>The target's side of a link. Any node takes any batch, and a repeat does no harm.</summary>
 internal sealed class LinkReceiver(

@@ -1,10 +1,7 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Changes;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Versioning;
+using OrleansKv.Replication;
+using OrleansKv.Services.Changes;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>Sends single keys that differ. The methods return false if the target did not store them.</summary>
 internal sealed class LinkRepair(

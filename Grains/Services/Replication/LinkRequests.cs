@@ -1,7 +1,6 @@
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
+using OrleansKv.Replication;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>Adds and changes links, and promotes copies.</summary>
 internal sealed class LinkRequests(

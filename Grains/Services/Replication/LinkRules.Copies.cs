@@ -1,8 +1,7 @@
-using OrleansKv.AntiEntropy;
 using OrleansKv.Deletions;
-using OrleansKv.Versioning;
+using OrleansKv.Replication;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>What the two sides make of each other's state. Pure.</summary>
 internal static partial class LinkRules

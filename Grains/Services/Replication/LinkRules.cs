@@ -1,9 +1,8 @@
 using OrleansKv.Access;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
+using OrleansKv.Replication;
 using OrleansKv.Security;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>What a link must satisfy. No message repeats a URL that may hold a secret.</summary>
 internal static partial class LinkRules

@@ -1,10 +1,10 @@
 using System.Net;
 using System.Net.Security;
 using System.Text.Json;
+using OrleansKv.Replication;
 using OrleansKv.Security;
-using OrleansKv.Telemetry;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>The way to other clusters.</summary>
 internal interface ILinkTransport

@@ -1,8 +1,7 @@
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Ring;
+using OrleansKv.Replication;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>
 /// Compares the next part of a linked bucket with the target, and repairs it on request. It keeps nothing between requests. A key differs

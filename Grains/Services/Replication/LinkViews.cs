@@ -1,7 +1,7 @@
-using OrleansKv.Coordination;
-using OrleansKv.Deletions;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Replication;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>Shows the links to operators. An idle link does not know whether its target still has the data, so this asks it.</summary>
 internal sealed class LinkViews(

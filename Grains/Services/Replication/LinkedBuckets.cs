@@ -1,8 +1,9 @@
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Deletions;
+using OrleansKv.Replication;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>Reads and writes the properties of buckets at both ends of a link.</summary>
 internal sealed class LinkedBuckets(
@@ -103,7 +104,7 @@ internal sealed class LinkedBuckets(
             Type = source.Type,
             Changes = present.Changes,
             QuotaBytes = present.QuotaBytes,
-            Evicts = present.Evicts && source.Conflict != Versioning.ConflictPolicy.Merge,
+            Evicts = present.Evicts && source.Conflict != ConflictPolicy.Merge,
         };
         return changes.Check(planned, present) is { } unfit
             ? new(LinkRules.Refused($"The bucket '{bucket}' does not fit the target: {unfit}"), null)

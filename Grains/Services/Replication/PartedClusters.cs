@@ -1,9 +1,8 @@
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
 using OrleansKv.Deletions;
 using OrleansKv.Reaping;
+using OrleansKv.Replication;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>
 /// Remembers that a bucket's link has ended. Once its last delivery is longer ago than the grace of tombstones, either cluster may have

@@ -1,15 +1,11 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Reaping;
-using OrleansKv.Replicas;
+using OrleansKv.Services.Transfer;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
-using OrleansKv.Transfer;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>Picks the records of a link's batch that are valid and still needed, and writes them.</summary>
 internal sealed class RecordMerger(

@@ -1,11 +1,11 @@
 using OrleansKv.Access;
-using OrleansKv.Access.Clients;
+using OrleansKv.Admission.Memory;
 using OrleansKv.Backup;
-using OrleansKv.Configuration;
-using OrleansKv.Coordination;
 using OrleansKv.Pinning;
+using OrleansKv.Replication;
+using OrleansKv.Services.Access;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>Takes the requests of operators and the batches of other clusters, on the silo that took the call.</summary>
 internal sealed class ReplicationGrain(

@@ -1,10 +1,10 @@
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using OrleansKv.Catalog;
+using OrleansKv.Replication;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>
 /// Keeps the node's checkpoints in its store, with their links. They are read before the silo takes calls.

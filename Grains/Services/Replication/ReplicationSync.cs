@@ -1,9 +1,8 @@
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Replication;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>Fetches the newest links from the catalog, and their checkpoints from all nodes that answer.</summary>
 internal sealed class ReplicationSync(

@@ -1,7 +1,8 @@
 using System.Diagnostics.Metrics;
-using OrleansKv.Telemetry;
+using OrleansKv.Admission.Load;
+using OrleansKv.Replication;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>Log messages of replication between clusters: event ids 2340 to 2359.</summary>
 internal static partial class ReplicationLog

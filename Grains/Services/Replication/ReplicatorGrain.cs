@@ -1,14 +1,12 @@
 using Microsoft.Extensions.DependencyInjection;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Replication;
 using OrleansKv.Storage;
-using OrleansKv.Telemetry;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Replication;
+namespace OrleansKv.Services.Replication;
 
 /// <summary>
 /// Spreads checkpoints, and runs this node's share of the linked buckets. Nodes may disagree on who runs one: two senders only repeat

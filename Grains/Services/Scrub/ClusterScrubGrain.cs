@@ -1,13 +1,10 @@
-using OrleansKv.Access;
-using OrleansKv.Access.Clients;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
-using OrleansKv.Ring;
-using OrleansKv.Telemetry;
+using OrleansKv.Scrub;
+using OrleansKv.Services.Access;
+using OrleansKv.Topology.Membership;
 
-namespace OrleansKv.Scrub;
+namespace OrleansKv.Services.Scrub;
 
 /// <summary>Asks all nodes at once. One that is down does not hold up the others.</summary>
 internal sealed class ClusterScrubGrain(Peers peers, AntiEntropyOptions options, ILogger<ClusterScrubGrain> logger)

@@ -1,15 +1,13 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Scrub;
+using OrleansKv.Services.AntiEntropy;
+using OrleansKv.Services.Transfer;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
 using OrleansKv.Storage.States;
-using OrleansKv.Transfer;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Scrub;
+namespace OrleansKv.Services.Scrub;
 
 /// <summary>The damaged keys that are left after a repair.</summary>
 internal sealed class UnrepairedKeys

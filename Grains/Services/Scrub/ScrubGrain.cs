@@ -9,14 +9,14 @@
 //    replicas and all lack the key. Otherwise it stays damaged, and is reported as waiting or lost.
 // 5. The end of a pass is saved before it is reported, unless the store takes no writes.
 
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
+using OrleansKv.Scrub;
+using OrleansKv.Services.Transfer;
 using OrleansKv.Storage.Log;
 using OrleansKv.Storage.States;
-using OrleansKv.Transfer;
 
-namespace OrleansKv.Scrub;
+namespace OrleansKv.Services.Scrub;
 
 /// <summary>Scrubs this node's store when its turn has come, and on request. A pass reads the log, and then repairs the damage.</summary>
 internal sealed class ScrubGrain(

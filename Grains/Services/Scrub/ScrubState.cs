@@ -1,6 +1,7 @@
+using OrleansKv.Scrub;
 using OrleansKv.Storage.Log;
 
-namespace OrleansKv.Scrub;
+namespace OrleansKv.Services.Scrub;
 
 /// <summary>What a node keeps of its scrubs.</summary>
 internal sealed record ScrubState

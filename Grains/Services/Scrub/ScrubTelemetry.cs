@@ -1,9 +1,8 @@
-using OrleansKv.AntiEntropy;
+using OrleansKv.Scrub;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Log;
-using OrleansKv.Telemetry;
 
-namespace OrleansKv.Scrub;
+namespace OrleansKv.Services.Scrub;
 
 /// <summary>Log messages of scrubs: event ids 1224 to 1229.</summary>
 internal static partial class ScrubLog

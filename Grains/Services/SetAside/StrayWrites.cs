@@ -1,13 +1,13 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Writes;
+using OrleansKv.Services.Transfer;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
-using OrleansKv.Transfer;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Catalog;
+namespace OrleansKv.Services.SetAside;
 
 /// <summary>
 /// A node that was away while a bucket became linearizable or got a type may hold plain writes of it. They must neither enter the bucket

@@ -1,6 +1,8 @@
+using OrleansKv.Admission.Queue;
+using OrleansKv.Traffic;
 using static System.FormattableString;
 
-namespace OrleansKv.Traffic;
+namespace OrleansKv.Services.Traffic;
 
 /// <summary>Adds up the reports of all nodes, and names the cause of waiting. Pure.</summary>
 internal static class TopViews

@@ -1,11 +1,11 @@
-using OrleansKv.Access;
-using OrleansKv.Access.Clients;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
+using OrleansKv.Admission.Load;
+using OrleansKv.Admission.Queue;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
-using OrleansKv.Telemetry;
+using OrleansKv.Services.Access;
+using OrleansKv.Traffic;
 
-namespace OrleansKv.Traffic;
+namespace OrleansKv.Services.Traffic;
 
 /// <summary>Collects the figures of all nodes, on the silo that took the call.</summary>
 internal sealed class TrafficGrain(Peers peers) : WorkerGrain, ITrafficGrain, IOpenToClients

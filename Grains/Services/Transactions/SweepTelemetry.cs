@@ -1,6 +1,6 @@
-using OrleansKv.Telemetry;
+using OrleansKv.Admission.Load;
 
-namespace OrleansKv.Transactions;
+namespace OrleansKv.Services.Transactions;
 
 /// <summary>Log messages of the transaction sweep: event ids 1960 to 1969.</summary>
 internal static partial class SweepLog

@@ -1,9 +1,8 @@
-using OrleansKv.Catalog;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Transactions;
 
-namespace OrleansKv.Transactions;
+namespace OrleansKv.Services.Transactions;
 
 /// <summary>How far a transaction has been cleaned up.</summary>
 internal enum RecoveryStage

@@ -1,10 +1,8 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Transactions;
 using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Transactions;
+namespace OrleansKv.Services.Transactions;
 
 /// <summary>
 /// Finds what coordinators have left in this node's store: idle table entries, and intents that do not change. It goes by the store alone,

@@ -1,11 +1,9 @@
 using System.Buffers;
 using System.Text;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
+using OrleansKv.Transfer;
 
-namespace OrleansKv.Transfer;
+namespace OrleansKv.Services.Transfer;
 
 /// <summary>
 /// Records in messages. Each is its bucket, its key and its version set as in the log, all behind their lengths. That costs less than

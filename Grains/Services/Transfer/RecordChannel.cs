@@ -1,8 +1,7 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Transfer;
 
-namespace OrleansKv.Transfer;
+namespace OrleansKv.Services.Transfer;
 
 /// <summary>Opens the channels of a node.</summary>
 internal static class RecordChannels

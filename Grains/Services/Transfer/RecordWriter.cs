@@ -1,13 +1,9 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Transfer;
+namespace OrleansKv.Services.Transfer;
 
 /// <summary>Where foreign records come from. That decides when they count as stored.</summary>
 internal enum RecordOrigin

@@ -1,6 +1,6 @@
-using OrleansKv.Pacing;
+using OrleansKv.Transfer;
 
-namespace OrleansKv.Transfer;
+namespace OrleansKv.Services.Transfer;
 
 /// <summary>
 /// The duty cycle of a node's transfers. Work comes in short slices. Each is timed, and followed by a rest that keeps all of them together

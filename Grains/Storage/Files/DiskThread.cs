@@ -1,5 +1,3 @@
-using OrleansKv.Pacing;
-
 namespace OrleansKv.Storage.Files;
 
 /// <summary>

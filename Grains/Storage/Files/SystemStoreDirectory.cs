@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
+using OrleansKv.Storage.Index.Engines;
 
 namespace OrleansKv.Storage.Files;
 

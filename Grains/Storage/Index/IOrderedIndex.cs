@@ -1,9 +1,11 @@
+using OrleansKv.Storage.Files;
+
 namespace OrleansKv.Storage.Index;
 
 /// <summary>
 /// Rows in the byte order of their keys. A crash takes it back to the end of some batch, no earlier than the last flush. Safe for
 /// concurrent use, with one writer at a time. All but <see cref="TryGet"/> may block, and so belong in <see cref="RunAsync"/>.
-/// A full disk is a <see cref="Files.StoreFullException"/>, and a lack of file handles a <see cref="StoreUnavailableException"/>.
+/// A full disk is a <see cref="StoreFullException"/>, and a lack of file handles a <see cref="StoreUnavailableException"/>.
 /// Both pass. Any other <see cref="IOException"/> means damage.
 /// </summary>
 internal interface IOrderedIndex : IDisposable

@@ -1,9 +1,4 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Consensus;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Index;
 

@@ -14,9 +14,9 @@
 //    its reads throw until the owner replaces it by RestartAsync. So a listing is never silently short.
 
 using System.Collections.Concurrent;
-using OrleansKv.Configuration;
-using OrleansKv.Replicas;
+using OrleansKv.Admission.Memory;
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Index.Engines;
 using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Storage.Index;

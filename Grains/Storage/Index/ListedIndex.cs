@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Index;
 

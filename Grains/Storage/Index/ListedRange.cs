@@ -1,8 +1,4 @@
 using System.Collections.Concurrent;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Index;
 

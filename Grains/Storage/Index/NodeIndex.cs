@@ -1,3 +1,5 @@
+using OrleansKv.Storage.Index.Engines;
+
 namespace OrleansKv.Storage.Index;
 
 /// <summary>The index of a node's keys, whatever its store. Safe for concurrent use.</summary>

@@ -1,7 +1,3 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
-
 namespace OrleansKv.Storage.Index;
 
 /// <summary>Which rows a key has. All that is not asynchronous here runs within <see cref="KeyIndex.Change"/>.</summary>

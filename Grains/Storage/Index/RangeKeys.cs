@@ -1,8 +1,4 @@
 using System.Runtime.InteropServices;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Storage.Index;

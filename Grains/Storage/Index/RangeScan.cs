@@ -1,4 +1,3 @@
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Storage.Index;

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Storage.Index;
 
@@ -23,7 +22,7 @@ internal enum RowKind : byte
     /// <summary>By hash, which is the Merkle tree's order: name, place and state of each key with that hash.</summary>
     Key = (byte)'K',
 
-    /// <summary>One row: the format, the run and the <see cref="Log.LogPosition"/>.</summary>
+    /// <summary>One row: the format, the run and the <see cref="LogPosition"/>.</summary>
     Marker = (byte)'M',
 
     /// <summary>By bucket and name: the key's state.</summary>

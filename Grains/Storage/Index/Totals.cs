@@ -1,6 +1,3 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.DataTypes;
-
 namespace OrleansKv.Storage.Index;
 
 /// <summary>What a range holds of a bucket.</summary>

@@ -1,6 +1,3 @@
-using OrleansKv.Consensus;
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Storage.Log;
 
 /// <summary>

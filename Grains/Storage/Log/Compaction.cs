@@ -14,8 +14,6 @@
 //    the key would read as missing, or as an older value.
 
 using System.Buffers;
-using OrleansKv.Pacing;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Storage.Log;

@@ -1,7 +1,5 @@
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 

@@ -1,11 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
-using OrleansKv.Pacing;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 

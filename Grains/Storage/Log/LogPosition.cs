@@ -1,6 +1,3 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Replicas;
-
 namespace OrleansKv.Storage.Log;
 
 /// <summary>How far an index has followed the log. The default is before all of it.</summary>

@@ -1,7 +1,5 @@
 using System.Buffers;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 

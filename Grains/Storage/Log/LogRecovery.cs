@@ -16,7 +16,6 @@
 // 7. The recovered tail is rewritten and synced before anything is appended or compacted, because the last process may never have synced
 //    it.
 
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Index;
 

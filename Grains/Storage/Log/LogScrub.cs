@@ -1,5 +1,3 @@
-using OrleansKv.Replicas;
-
 namespace OrleansKv.Storage.Log;
 
 /// <summary>A place in the log up to which a scrub has come.</summary>

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using OrleansKv.Consensus;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 using OrleansKv.Storage.States;
 
 namespace OrleansKv.Storage.Log;

@@ -1,4 +1,4 @@
-using OrleansKv.Configuration;
+using OrleansKv.Storage.Index;
 
 namespace OrleansKv.Storage.Log;
 
@@ -35,7 +35,7 @@ public sealed record LogStoreOptions : NodeStoreOptions
     public long SnapshotAfterBytes { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>The size of the index's write buffer.</summary>
-    internal long IndexBufferBytes { get; init; } = Index.KeyIndex.DefaultBufferBytes;
+    internal long IndexBufferBytes { get; init; } = KeyIndex.DefaultBufferBytes;
 
     /// <inheritdoc/>
     public override void Validate()

@@ -1,9 +1,6 @@
 using System.Text;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Storage.Log;
 
 /// <summary>
 /// Records of version sets on their way from a backup to a cluster: as they are in a log, one behind the other, but for what ties them to

@@ -1,6 +1,3 @@
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Storage.Log;
 
 /// <summary>A record on its way to the disk.</summary>

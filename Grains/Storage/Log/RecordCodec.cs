@@ -1,8 +1,5 @@
 using System.Text;
 using System.Text.Unicode;
-using OrleansKv.Consensus;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 

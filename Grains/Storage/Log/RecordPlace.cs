@@ -1,6 +1,3 @@
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Storage.Log;
 
 /// <summary>Where the newest record of a key is.</summary>

@@ -1,6 +1,4 @@
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 

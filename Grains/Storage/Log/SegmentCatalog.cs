@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
 using OrleansKv.Storage.Files;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 

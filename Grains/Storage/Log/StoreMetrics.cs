@@ -1,5 +1,3 @@
-using OrleansKv.Telemetry;
-
 namespace OrleansKv.Storage.Log;
 
 /// <summary>What a log store holds, and what it wrote since it was opened.</summary>

@@ -1,7 +1,3 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Storage.Log;
 
 /// <summary>

@@ -1,8 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Text;
-using OrleansKv.Consensus;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 

@@ -1,6 +1,4 @@
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Postgres;
 

@@ -1,10 +1,8 @@
 using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Text;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Postgres;
 

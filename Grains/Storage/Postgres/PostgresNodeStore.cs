@@ -1,11 +1,9 @@
 using System.Collections.Concurrent;
 using Npgsql;
-using OrleansKv.Consensus;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Postgres;
 

@@ -1,7 +1,5 @@
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Postgres;
 

@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Npgsql;
-using OrleansKv.Configuration;
 
 namespace OrleansKv.Storage.Postgres;
 

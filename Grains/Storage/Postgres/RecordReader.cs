@@ -1,9 +1,7 @@
 using System.Text;
 using Npgsql;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Postgres;
 

@@ -2,7 +2,6 @@ using System.Data;
 using System.Security.Cryptography;
 using System.Text;
 using Npgsql;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Postgres;
 

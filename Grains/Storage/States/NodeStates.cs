@@ -3,9 +3,6 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using Orleans.Storage;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.States;
 

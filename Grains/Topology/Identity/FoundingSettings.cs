@@ -1,9 +1,9 @@
-using OrleansKv.Coordination;
-using OrleansKv.Ring;
+using OrleansKv.Identity;
 using OrleansKv.Storage.States;
+using OrleansKv.Topology.Ring;
 using static System.FormattableString;
 
-namespace OrleansKv.Identity;
+namespace OrleansKv.Topology.Identity;
 
 /// <summary>
 /// The settings that the node's store records. A start with another value of a fixed one is refused. A store records them only when another

@@ -1,6 +1,7 @@
-using OrleansKv.Ring;
+using OrleansKv.Identity;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Identity;
+namespace OrleansKv.Topology.Identity;
 
 /// <summary>Decides whether two nodes may work together. Pure and symmetric, so both come to the same result.</summary>
 internal static class NodeCards

@@ -1,9 +1,8 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Ring;
+using OrleansKv.Identity;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Identity;
+namespace OrleansKv.Topology.Identity;
 
 /// <summary>Which cluster this node belongs to. Safe on any thread.</summary>
 /// <remarks><paramref name="configuredKey"/>: the id of the access key in the node's settings, or empty.</remarks>

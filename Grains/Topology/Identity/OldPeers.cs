@@ -1,7 +1,6 @@
-using OrleansKv.Catalog;
-using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Identity;
+namespace OrleansKv.Topology.Identity;
 
 /// <summary>
 /// Keeps out running nodes whose release is too old. A node must not start beside those from before 0.3.0, nor import what they can still

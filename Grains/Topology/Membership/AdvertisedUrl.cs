@@ -2,7 +2,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>The URL at which this node tells clients to find its HTTP API. Gossip carries it to the others. Safe on any thread.</summary>
 internal sealed class AdvertisedUrl(Uri? configured)

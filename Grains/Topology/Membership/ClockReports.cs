@@ -1,6 +1,6 @@
-using OrleansKv.Membership;
+using OrleansKv.Time;
 
-namespace OrleansKv.Time;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>Logs once that a node's clock is wrong, and once that it is right again. Used in the gossip grain's turns.</summary>
 internal sealed class ClockReports(TimeProvider time, ILogger<ClockSync> logger)

@@ -14,12 +14,11 @@
 // 6. The hybrid logical clock is reset only when a time that was never agreed is moved back. Once the time is agreed, the process's
 //    timestamps keep rising even if the time falls.
 
-using OrleansKv.Membership;
-using OrleansKv.Ring;
 using OrleansKv.Storage.States;
-using OrleansKv.Versioning;
+using OrleansKv.Time;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Time;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>
 /// Keeps a node's <see cref="ClusterClock"/> right. It holds a vote only if gossip shows that clocks differ, or the node's own time is off

@@ -1,13 +1,8 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
 using OrleansKv.Pinning;
-using OrleansKv.Ring;
 using OrleansKv.Storage.States;
-using OrleansKv.Telemetry;
-using OrleansKv.Time;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>
 /// A node's part in the gossip about members; pinned to the node. Reentrant: two nodes may open an exchange with each other at the same

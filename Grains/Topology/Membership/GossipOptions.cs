@@ -1,5 +1,3 @@
-using OrleansKv.Configuration;
-
 namespace OrleansKv.Membership;
 
 /// <summary>Gossip and the phi accrual failure detector. The same on every node.</summary>

@@ -1,4 +1,4 @@
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>Whom the node suspects, when a suspicion of many becomes a fact, and how the node refutes one of itself.</summary>
 internal sealed partial class GossipState

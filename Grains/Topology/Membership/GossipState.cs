@@ -14,9 +14,7 @@
 //    incarnation.
 // 6. A node that was paused itself judges nobody until its next round, and does not count the pause as the others' silence.
 
-using OrleansKv.Ring;
-
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>
 /// A node's view of all members, and its side of push-pull gossip. Times are arguments, from a monotonic clock. Not thread-safe. This part

@@ -1,11 +1,8 @@
 using System.Collections.Concurrent;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
 using OrleansKv.Identity;
-using OrleansKv.Ring;
-using OrleansKv.Telemetry;
+using OrleansKv.Topology.Identity;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>
 /// Before its first call to a process of another node, a node exchanges cards and marks with it. Placement waits for that, and later calls

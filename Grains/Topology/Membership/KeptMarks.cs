@@ -1,4 +1,6 @@
-namespace OrleansKv.Membership;
+using OrleansKv.Topology.Ring;
+
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>What a node stores of marks: where its own runs ended, and how far the other nodes had come. Pure.</summary>
 internal sealed record KeptMarks
@@ -12,7 +14,7 @@ internal sealed record KeptMarks
     /// <summary>Other data directories that the node is known to have had.</summary>
     public ImmutableArray<string> FormerIdentities { get; init; } = [];
 
-    /// <inheritdoc cref="AntiEntropy.RangeCompleteness.IsOld"/>
+    /// <inheritdoc cref="RangeCompleteness.IsOld"/>
     public bool IsOld { get; init; }
 
     public ImmutableSortedDictionary<string, StoreMark> Peers

@@ -1,8 +1,6 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.Telemetry;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>
 /// Carries marks between nodes, in gossip messages, which every release takes. The first ones travel with the

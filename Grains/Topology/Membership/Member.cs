@@ -1,4 +1,4 @@
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>A member in a node's <see cref="GossipState"/>: what is known of it, and what the node thinks of it.</summary>
 internal sealed class Member(MemberRecord record, PhiAccrualDetector detector, TimeSpan now)

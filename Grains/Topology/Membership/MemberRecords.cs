@@ -1,4 +1,4 @@
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>
 /// How two records of a node become one. The higher incarnation replaces the lower. Within one, the status that counts more, the

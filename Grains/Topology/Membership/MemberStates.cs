@@ -1,4 +1,4 @@
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>What this node believes of the others: for whoever runs on the node and has to decide whom to wait for. Reads take no lock.</summary>
 /// <remarks>A belief comes from gossip. Whether a call has an address to go to is <see cref="ActiveNodes"/>' matter.</remarks>

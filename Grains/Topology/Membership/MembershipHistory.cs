@@ -1,6 +1,4 @@
-using OrleansKv.Versioning;
-
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>What a node keeps of membership through restarts.</summary>
 internal sealed record MembershipHistory

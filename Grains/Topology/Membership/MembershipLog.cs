@@ -1,4 +1,4 @@
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>Log messages of membership: event ids 1400 to 1499.</summary>
 internal static partial class MembershipLog

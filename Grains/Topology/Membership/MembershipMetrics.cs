@@ -1,8 +1,7 @@
 using System.Diagnostics.Metrics;
-using OrleansKv.Telemetry;
-using OrleansKv.Time;
+using OrleansKv.Admission.Load;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 internal static class MembershipMetrics
 {

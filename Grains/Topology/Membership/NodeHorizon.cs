@@ -13,14 +13,12 @@
 // 6. A node without keys holds nothing that was reaped, so it adopts a horizon at once. The exception is an established member that has met
 //    a peer which does not know the horizon yet, and could send it such versions.
 
-using OrleansKv.AntiEntropy;
 using OrleansKv.Reaping;
-using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>A node's promised and reached horizon. Safe on any thread.</summary>
 internal sealed class NodeHorizon(

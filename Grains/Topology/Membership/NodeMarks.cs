@@ -1,11 +1,9 @@
-using OrleansKv.AntiEntropy;
 using OrleansKv.Reaping;
-using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>
 /// Finds out that the node's store has gone back in time, as after a snapshot. To the store itself that looks like a restart. But its peers

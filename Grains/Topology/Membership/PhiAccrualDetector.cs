@@ -1,4 +1,4 @@
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>
 /// How unlikely a member's silence is, by the intervals between its last heartbeats: the phi accrual failure detector of Hayashibara,

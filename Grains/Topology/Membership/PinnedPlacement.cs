@@ -3,8 +3,7 @@ using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
 using Orleans.Runtime.Placement;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
+using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Pinning;
 

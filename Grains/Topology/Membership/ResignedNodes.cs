@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>The nodes that have announced a stop or have restarted, until they take their roles back. Safe on any thread.</summary>
 internal sealed class ResignedNodes(Func<string, SiloAddress?> addressOf)

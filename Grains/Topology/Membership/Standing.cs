@@ -1,4 +1,4 @@
-namespace OrleansKv.Membership;
+namespace OrleansKv.Topology.Membership;
 
 /// <summary>How this node ranks a peer as a replica, from the best to the worst. The rank never changes a quorum.</summary>
 internal enum Standing

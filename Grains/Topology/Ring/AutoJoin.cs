@@ -1,4 +1,4 @@
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>
 /// What a node with <c>Kv:Node:AutoJoin</c> asks of the ring: to be a member, in its real zone. It gossips that wish, and the first member

@@ -1,4 +1,4 @@
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>The ring that this node goes by. Reads take no lock.</summary>
 internal sealed class CurrentRing(RingSnapshot first)

@@ -1,8 +1,7 @@
 using System.Collections.Frozen;
 using System.Runtime.InteropServices;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>
 /// The ring of a cluster: for each key range the preference list. A pure function of the members and the parameters: every node computes the same

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Numerics;
 using System.Text;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>
 /// Where a key lies on the ring. Nodes and clients compile this same source: a client that placed keys otherwise would send each request to a wrong node.

@@ -1,8 +1,7 @@
 using System.Numerics;
 using System.Text;
-using OrleansKv.DataTypes;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>
 /// The ring's key space: the 2^128 values of MD5, cut into equal key ranges. MD5 spreads keys here; nothing about it is relied on for secrecy.

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Numerics;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>
 /// MD5 (RFC 1321), which places each request's key on the ring and guards nothing. The MD5 of .NET calls a native library, and takes

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Hosting;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>Stops this node once it learns that its cluster has removed it, from the ring or from a peer's refusal.</summary>
 internal sealed class NodeRemoval(ILocalSiloDetails silo, ILogger<NodeRemoval> logger, IHostApplicationLifetime? lifetime = null)

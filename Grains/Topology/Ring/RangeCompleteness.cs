@@ -1,4 +1,4 @@
-namespace OrleansKv.AntiEntropy;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>
 /// Tracks the key ranges in which this node still has every write that it acknowledged. After a node has lost data, a range is incomplete

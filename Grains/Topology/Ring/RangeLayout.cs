@@ -16,12 +16,7 @@
 // 6. All this holds for every N from 1 to 7, since the old and the new replicas are the first N nodes of two lists. In a shorter list, a
 //    quorum is capped at the list's length, and still intersects.
 
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Versioning;
-
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>
 /// The placement of a key range at one version. While the range moves, it has two preference lists. Of each, only the first

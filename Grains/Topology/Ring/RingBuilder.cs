@@ -1,6 +1,4 @@
-using OrleansKv.Versioning;
-
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>
 /// Assigns home replicas along the ring walk under a load bound: consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam 2018),

@@ -1,6 +1,4 @@
-using OrleansKv.Versioning;
-
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>What changes between two rings of one cluster for buckets that keep n replicas: which home replicas each node gains and loses.</summary>
 internal sealed class RingDifference

@@ -1,6 +1,6 @@
 using OrleansKv.Storage.States;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>The rings that a node has gone by, kept as the state of its ring grain. Used from that grain's turns.</summary>
 internal sealed class RingHistory(StateKeeper<RingHistoryState> keeper, Func<bool> areFoundersAgreed, TimeProvider clock)

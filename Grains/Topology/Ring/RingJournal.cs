@@ -1,7 +1,6 @@
-using OrleansKv.Catalog;
 using OrleansKv.Storage.States;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>
 /// Keeps the node's <see cref="RingRecord"/> in the node's store. It is read before the silo takes calls, so that no replica ever goes by an older ring than the node has said that it goes by.

@@ -1,4 +1,4 @@
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>Log messages about rings: event ids 1450 to 1499.</summary>
 internal static partial class RingLog

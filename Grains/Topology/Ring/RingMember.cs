@@ -1,3 +1,5 @@
+using OrleansKv.Topology.Ring;
+
 namespace OrleansKv.Ring;
 
 /// <summary>A node as the ring sees it.</summary>

@@ -1,3 +1,5 @@
+using OrleansKv.Topology.Ring;
+
 namespace OrleansKv.Ring;
 
 /// <summary>The consistent hashing ring. The same on every node. A node refuses to start with changed ones.</summary>

@@ -1,4 +1,4 @@
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>A ring with its version: what a request is coordinated by, from its first to its last step. Immutable and safe for concurrent use.</summary>
 internal sealed class RingSnapshot

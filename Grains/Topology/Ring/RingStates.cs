@@ -1,4 +1,4 @@
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>What can be read from a state of the ring, and its parts. Pure.</summary>
 internal static class RingStates

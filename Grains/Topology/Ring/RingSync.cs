@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
-using OrleansKv.Coordination;
 
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>
 /// Brings this node and another one to the same ring, where a replica has refused a request because it goes by another one: whichever is behind learns. Used by all coordinators of the silo.

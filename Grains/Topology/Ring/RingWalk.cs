@@ -1,4 +1,4 @@
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>
 /// The clockwise walk over the vnode tokens: from the end of a key range, the nodes in the order in which their nearest tokens come

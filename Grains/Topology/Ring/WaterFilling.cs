@@ -1,4 +1,4 @@
-namespace OrleansKv.Ring;
+namespace OrleansKv.Topology.Ring;
 
 /// <summary>
 /// The fair share of each node: its weight's share of the home replicas, as far as durability allows. No node holds a key range twice; with at

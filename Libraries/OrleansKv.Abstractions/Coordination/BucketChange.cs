@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
 

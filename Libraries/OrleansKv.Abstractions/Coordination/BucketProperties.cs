@@ -1,6 +1,3 @@
-using OrleansKv.DataTypes;
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Coordination;
 
 /// <summary>A bucket's settings.</summary>

@@ -1,9 +1,11 @@
+using OrleansKv.Coordination;
+
 namespace OrleansKv.Client;
 
 public partial interface IKvClient
 {
     /// <summary>Reads one page of a bucket's change feed.</summary>
-    /// <param name="bucket">A bucket with <see cref="Coordination.BucketProperties.Changes"/>.</param>
+    /// <param name="bucket">A bucket with <see cref="BucketProperties.Changes"/>.</param>
     /// <param name="options">Where to begin, and what to read; null: all keys that exist.</param>
     /// <param name="wait">How long to wait if there is no change: 0 to 60 seconds.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
@@ -17,7 +19,7 @@ public partial interface IKvClient
     /// Follows a bucket's changes until it is cancelled: the latest state of each changed key, at least once and in no order. While the
     /// cluster is unavailable, it keeps reconnecting.
     /// </summary>
-    /// <param name="bucket">A bucket with <see cref="Coordination.BucketProperties.Changes"/>.</param>
+    /// <param name="bucket">A bucket with <see cref="BucketProperties.Changes"/>.</param>
     /// <param name="options">Where to begin, and what to read; null: all keys that exist, and then their changes.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
     /// <exception cref="KvException">It was refused, for example with <see cref="KvCodes.CursorExpired"/>.</exception>

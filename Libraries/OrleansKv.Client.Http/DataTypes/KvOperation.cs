@@ -1,7 +1,7 @@
 using System.Text;
 using OrleansKv.Client.Http;
 using OrleansKv.Client.Http.Documents;
-using OrleansKv.Client.Values;
+using OrleansKv.Client.Json.Values;
 using OrleansKv.DataTypes;
 
 namespace OrleansKv.Client;

@@ -1,4 +1,4 @@
-namespace OrleansKv.Client;
+namespace OrleansKv.Client.Json;
 
 /// <summary>
 /// Runs a client's compare-and-set loops of one key in turn. If n of them raced, they would need about n * n requests. Correctness does

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
+using OrleansKv.Client.Json.Values;
 using OrleansKv.Client.Requests;
 using OrleansKv.Client.Transport;
-using OrleansKv.Client.Values;
 using OrleansKv.Coordination;
 
 namespace OrleansKv.Client;

@@ -1,6 +1,7 @@
 using OrleansKv.Client.Buckets;
+using OrleansKv.Client.Json;
+using OrleansKv.Client.Json.Values;
 using OrleansKv.Client.Requests;
-using OrleansKv.Client.Values;
 
 namespace OrleansKv.Client;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using OrleansKv.Client.Buckets;
-using OrleansKv.Client.Values;
+using OrleansKv.Client.Json.Values;
 
 namespace OrleansKv.Client;
 

@@ -1,3 +1,5 @@
+using OrleansKv.Client.Linearizable;
+
 namespace OrleansKv.Client;
 
 /// <summary>A lock that was taken. It renews its lease until it is lost or disposed of.</summary>

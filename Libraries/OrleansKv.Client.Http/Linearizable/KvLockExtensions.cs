@@ -1,4 +1,5 @@
 using OrleansKv.Client.Buckets;
+using OrleansKv.Client.Linearizable;
 using OrleansKv.Client.Requests;
 using OrleansKv.Client.Transport;
 

@@ -1,6 +1,6 @@
 using OrleansKv.Client.Buckets;
+using OrleansKv.Client.Json.Values;
 using OrleansKv.Client.Transport;
-using OrleansKv.Client.Values;
 using OrleansKv.Coordination;
 
 namespace OrleansKv.Client;

@@ -2,7 +2,7 @@ using System.Text;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 
-namespace OrleansKv.Client;
+namespace OrleansKv.Client.Linearizable;
 
 /// <summary>One contender's requests for a lock's key. The value names the contender, and every write is a compare-and-set.</summary>
 internal sealed class LockRecord(IKvClient client, ObjectKey key, TimeSpan lease)

@@ -2,7 +2,7 @@ using System.Numerics;
 using OrleansKv.Client.Telemetry;
 using OrleansKv.Client.Transport;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Client.Routing;
 

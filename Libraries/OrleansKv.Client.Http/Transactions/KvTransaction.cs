@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
+using OrleansKv.Client.Json.Values;
 using OrleansKv.Client.Requests;
 using OrleansKv.Client.Transactions;
 using OrleansKv.Client.Transport;
-using OrleansKv.Client.Values;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Client;

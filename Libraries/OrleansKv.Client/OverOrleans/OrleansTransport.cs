@@ -7,8 +7,9 @@ using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Listing;
 using OrleansKv.Membership;
+using OrleansKv.Primitives.Telemetry;
 using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
+using OrleansKv.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Client.OverOrleans;
@@ -141,7 +142,7 @@ internal sealed partial class OrleansTransport(
 
     public async Task<RingTable> GetRingAsync(string address, CancellationToken cancellationToken)
     {
-        var view = await CallAsync<IClusterGrain, Ring.RingView>(address, static grain => grain.GetRingAsync(), cancellationToken);
+        var view = await CallAsync<IClusterGrain, RingView>(address, static grain => grain.GetRingAsync(), cancellationToken);
         return RingTable.Of(view.Version, view.N, [.. view.Ranges.Select(static range => range.PreferenceList)]);
     }
 

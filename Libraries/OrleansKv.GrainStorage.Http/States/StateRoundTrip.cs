@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Orleans.Storage;
-using OrleansKv.Client.Values;
+using OrleansKv.Client.Json.Values;
 
 namespace OrleansKv.GrainStorage.States;
 

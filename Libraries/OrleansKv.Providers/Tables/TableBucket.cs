@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using OrleansKv.Client;
 using OrleansKv.Client.Buckets;
 using OrleansKv.Client.Hosting;
+using OrleansKv.Client.Json;
 using OrleansKv.Coordination;
 
 namespace OrleansKv.Providers.Tables;

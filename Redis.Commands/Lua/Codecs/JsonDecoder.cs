@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using OrleansKv.Redis.Commands.Lua.Values;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Codecs;
 
 /// <summary><c>cjson.decode</c>. Unlike System.Text.Json, it takes any bytes in strings, and all numbers that C reads.</summary>
 internal sealed partial class JsonDecoder(LuaCall call, JsonSettings settings, string text)

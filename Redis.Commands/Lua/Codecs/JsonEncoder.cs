@@ -1,6 +1,7 @@
 using System.Buffers;
+using OrleansKv.Redis.Commands.Lua.Values;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Codecs;
 
 /// <summary><c>cjson.encode</c>. Bytes above 127 pass unchanged, whether or not they are UTF-8.</summary>
 internal sealed class JsonEncoder(LuaCall call, JsonSettings settings)

@@ -1,4 +1,6 @@
-namespace OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Values;
+
+namespace OrleansKv.Redis.Commands.Lua.Codecs;
 
 /// <summary>The settings of <c>cjson</c>. They last for one run.</summary>
 internal sealed class JsonSettings

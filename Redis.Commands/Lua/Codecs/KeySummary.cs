@@ -1,4 +1,6 @@
-namespace OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Values;
+
+namespace OrleansKv.Redis.Commands.Lua.Codecs;
 
 /// <summary>What an encoder must know of a table's keys to choose between an array and a map.</summary>
 /// <param name="Count">The number of keys.</param>

@@ -1,6 +1,7 @@
-using static OrleansKv.Redis.Lua.LuaGlobals;
+using OrleansKv.Redis.Commands.Lua.Values;
+using static OrleansKv.Redis.Commands.Lua.LuaGlobals;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Codecs;
 
 /// <summary><c>cmsgpack</c>. As in Redis, it knows neither the binary nor the extension types.</summary>
 internal static class MessagePackLibrary

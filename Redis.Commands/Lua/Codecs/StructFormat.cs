@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using OrleansKv.Redis.Commands.Lua.Values;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Codecs;
 
 internal enum StructKind { Signed, Unsigned, Float, Double, Filler, FixedText, CountedText, TerminatedText }
 

@@ -1,4 +1,4 @@
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Compiler;
 
 /// <summary>
 /// LuaCSharp 0.5.6 compiles <c>t[i], i = v, i + 1</c> and <c>p.next, p = q, q</c> wrongly: the first target sees the variable's new value.

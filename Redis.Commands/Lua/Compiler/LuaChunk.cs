@@ -1,8 +1,10 @@
 using Lua;
 using Lua.CodeAnalysis;
 using Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using LuaValue = OrleansKv.Redis.Commands.Lua.Values.LuaValue;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Compiler;
 
 /// <summary>A compiled function. It never changes, so runs share it.</summary>
 internal sealed class LuaChunk

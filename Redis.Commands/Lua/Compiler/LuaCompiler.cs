@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Lua;
+using OrleansKv.Redis.Commands.Lua.Runtime;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Compiler;
 
 /// <summary>Compiles source text with LuaCSharp. It never loads bytecode.</summary>
 internal static class LuaCompiler

@@ -1,6 +1,8 @@
 using System.Text.RegularExpressions;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Values;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Compiler;
 
 /// <summary>Rewrites Lua 5.1 for LuaCSharp, which reads Lua 5.2, and refuses what could take long to compile.</summary>
 internal static partial class LuaDialect

@@ -1,6 +1,9 @@
-using static OrleansKv.Redis.Lua.LuaGlobals;
+using OrleansKv.Redis.Commands.Lua.Compiler;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Values;
+using static OrleansKv.Redis.Commands.Lua.LuaGlobals;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Libraries;
 
 /// <summary>The global functions.</summary>
 internal static class BaseLibrary

@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
 using System.Globalization;
-using static OrleansKv.Redis.Lua.LuaGlobals;
+using OrleansKv.Redis.Commands.Lua.Values;
+using static OrleansKv.Redis.Commands.Lua.LuaGlobals;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Libraries;
 
 /// <summary>The API of LuaBitOp. Its operations are those of <see cref="int"/>, which also uses only five bits of a shift count.</summary>
 internal static class BitLibrary

@@ -1,6 +1,6 @@
 using System.Runtime.Intrinsics;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Libraries;
 
 /// <summary>A set of bytes, with one bit for each. The default is empty.</summary>
 internal readonly record struct ByteSet(Vector256<byte> Bits)

@@ -1,4 +1,7 @@
-namespace OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Values;
+
+namespace OrleansKv.Redis.Commands.Lua.Libraries;
 
 /// <summary>
 /// A stable merge sort. It sorts the indexes first, and moves the values last. So the values stay in the list, where their memory counts,

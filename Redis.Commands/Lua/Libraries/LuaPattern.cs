@@ -1,4 +1,7 @@
-namespace OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Values;
+
+namespace OrleansKv.Redis.Commands.Lua.Libraries;
 
 internal enum PatternKind : byte { Literal, One, Greedy, Lazy, Mark, Copy, Balanced, Frontier, End, Malformed }
 

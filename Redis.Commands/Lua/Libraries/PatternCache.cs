@@ -1,4 +1,7 @@
-namespace OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Values;
+
+namespace OrleansKv.Redis.Commands.Lua.Libraries;
 
 /// <summary>Keeps short patterns, so a loop parses them once. Each run has its own cache, so its steps depend on no other run.</summary>
 internal sealed class PatternCache(LuaMeter meter) : LuaObject

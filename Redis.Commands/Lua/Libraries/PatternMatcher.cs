@@ -1,4 +1,7 @@
-namespace OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Values;
+
+namespace OrleansKv.Redis.Commands.Lua.Libraries;
 
 /// <summary>Searches a text for a pattern. Each item that it tries and each byte that it scans costs a step.</summary>
 internal sealed class PatternMatcher(LuaCall call, string text, LuaPattern pattern)

@@ -1,4 +1,7 @@
-namespace OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Values;
+
+namespace OrleansKv.Redis.Commands.Lua.Libraries;
 
 /// <summary>One conversion of <c>string.format</c>, which follows C's printf.</summary>
 internal readonly record struct StringFormat(string Flags, int Width, int? Precision, char Kind)

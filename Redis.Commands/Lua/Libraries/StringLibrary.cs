@@ -1,6 +1,8 @@
-using static OrleansKv.Redis.Lua.LuaGlobals;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Values;
+using static OrleansKv.Redis.Commands.Lua.LuaGlobals;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Libraries;
 
 internal static class StringLibrary
 {

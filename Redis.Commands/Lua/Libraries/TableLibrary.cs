@@ -1,6 +1,7 @@
-using static OrleansKv.Redis.Lua.LuaGlobals;
+using OrleansKv.Redis.Commands.Lua.Values;
+using static OrleansKv.Redis.Commands.Lua.LuaGlobals;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Libraries;
 
 /// <summary>Section 5.5 of the Lua 5.1 manual, and four functions left from Lua 5.0. The tables charge for each access.</summary>
 internal static class TableLibrary

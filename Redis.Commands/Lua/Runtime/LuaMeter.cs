@@ -1,4 +1,6 @@
-namespace OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Values;
+
+namespace OrleansKv.Redis.Commands.Lua.Runtime;
 
 /// <summary>The bounds of one run. They do not depend on the speed or the load of the machine.</summary>
 /// <param name="Steps">The work, in steps of about one instruction.</param>

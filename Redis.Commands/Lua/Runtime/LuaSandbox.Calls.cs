@@ -1,4 +1,6 @@
-namespace OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Values;
+
+namespace OrleansKv.Redis.Commands.Lua.Runtime;
 
 internal sealed partial class LuaSandbox
 {

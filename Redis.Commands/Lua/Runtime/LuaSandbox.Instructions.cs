@@ -1,7 +1,10 @@
 using System.Runtime.CompilerServices;
 using Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Compiler;
+using OrleansKv.Redis.Commands.Lua.Values;
+using LuaClosure = OrleansKv.Redis.Commands.Lua.Values.LuaClosure;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Runtime;
 
 // LuaCSharp's own loop follows Lua 5.2, has no read-only tables, and cannot bound the work or the memory of a single instruction.
 internal sealed partial class LuaSandbox

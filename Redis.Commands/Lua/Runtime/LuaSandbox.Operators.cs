@@ -1,7 +1,11 @@
 using System.Runtime.CompilerServices;
 using Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Compiler;
+using OrleansKv.Redis.Commands.Lua.Libraries;
+using OrleansKv.Redis.Commands.Lua.Values;
+using LuaClosure = OrleansKv.Redis.Commands.Lua.Values.LuaClosure;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Runtime;
 
 // The operators and their events: sections 2.5 and 2.8 of the Lua 5.1 manual.
 // An "operand" says where a value came from, so that an error can name it; see LuaChunk.Describe.

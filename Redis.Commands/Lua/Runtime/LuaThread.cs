@@ -1,4 +1,7 @@
-namespace OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Compiler;
+using OrleansKv.Redis.Commands.Lua.Values;
+
+namespace OrleansKv.Redis.Commands.Lua.Runtime;
 
 /// <summary>A call in progress. Its function lies on the stack, followed by the arguments.</summary>
 internal sealed class LuaFrame(LuaFrame? caller)

@@ -1,4 +1,6 @@
-namespace OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Values;
+
+namespace OrleansKv.Redis.Commands.Lua.Runtime;
 
 /// <summary>Adds up the memory that a script can reach. It does not recurse, since tables may nest without bound.</summary>
 internal sealed class MemoryCount(LuaMeter meter, int number)

@@ -1,6 +1,7 @@
 using System.Text;
+using OrleansKv.Redis.Commands.Lua.Runtime;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Values;
 
 /// <summary>Builds a string, and charges for each part before it takes the memory.</summary>
 internal sealed class LuaBuffer(LuaSandbox lua)

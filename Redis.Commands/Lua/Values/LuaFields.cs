@@ -1,7 +1,8 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using OrleansKv.Redis.Commands.Lua.Runtime;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Values;
 
 /// <summary>
 /// The entries of a table outside its array, in the order of insertion. Neither that order nor the steps depend on hash codes.

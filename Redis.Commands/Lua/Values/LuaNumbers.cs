@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using OrleansKv.Redis.Commands.Text;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Values;
 
 /// <summary>Converts numbers as C does on x64.</summary>
 internal static partial class LuaNumbers

@@ -1,4 +1,7 @@
-namespace OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Compiler;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+
+namespace OrleansKv.Redis.Commands.Lua.Values;
 
 /// <summary>Something with an identity, whose memory counts while a script can reach it.</summary>
 internal abstract class LuaObject

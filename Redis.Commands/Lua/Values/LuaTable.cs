@@ -1,6 +1,7 @@
 using System.Numerics;
+using OrleansKv.Redis.Commands.Lua.Runtime;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Values;
 
 /// <summary>
 /// An array for the keys 1, 2, 3 and so on, and <see cref="LuaFields"/> for all others. Only a new key moves entries, so a traversal may

@@ -1,4 +1,6 @@
-namespace OrleansKv.Redis.Lua;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+
+namespace OrleansKv.Redis.Commands.Lua.Values;
 
 internal enum LuaType { Nil, Boolean, Number, String, Table, Function, Thread, UserData }
 

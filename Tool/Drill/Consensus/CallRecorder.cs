@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Http.Json;
-using OrleansKv.Drill.Linearizability;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Processes;
+using OrleansKv.Tool.Drill.Linearizability;
 
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill.Consensus;
 
 /// <summary>How a client sends a write.</summary>
 internal enum Sending

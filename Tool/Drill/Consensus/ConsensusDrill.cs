@@ -1,4 +1,4 @@
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill.Consensus;
 
 /// <summary>The linearizable story: one fault after the other under load, on nodes that run already.</summary>
 internal sealed class ConsensusDrill

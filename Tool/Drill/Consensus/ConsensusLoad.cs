@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using OrleansKv.Drill.Linearizability;
+using OrleansKv.Tool.Drill.Linearizability;
 
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill.Consensus;
 
 /// <summary>The clients of the linearizable story. Each client number makes one call at a time.</summary>
 internal sealed class ConsensusLoad(CallRecorder recorder, DrillSettings settings)

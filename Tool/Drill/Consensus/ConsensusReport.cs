@@ -1,7 +1,7 @@
 using System.Buffers;
-using OrleansKv.Drill.Linearizability;
+using OrleansKv.Tool.Drill.Linearizability;
 
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill.Consensus;
 
 /// <summary>The verdict of the linearizable story.</summary>
 internal sealed class ConsensusReport

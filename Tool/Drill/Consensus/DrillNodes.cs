@@ -1,8 +1,9 @@
+using OrleansKv.Commands.Up;
 using OrleansKv.Hosting;
-using OrleansKv.Silo.Seeds;
-using OrleansKv.Silo.Up;
+using OrleansKv.Node.Seeds;
+using OrleansKv.Node.Stores;
 
-namespace OrleansKv.Drill;
+namespace OrleansKv.Tool.Drill.Consensus;
 
 /// <summary>Running nodes, numbered from 0, and the faults that they can suffer.</summary>
 internal interface IFaultyNodes

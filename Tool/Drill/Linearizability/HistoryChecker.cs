@@ -1,4 +1,4 @@
-namespace OrleansKv.Drill.Linearizability;
+namespace OrleansKv.Tool.Drill.Linearizability;
 
 /// <summary>Decides whether the history of one key is linearizable (Herlihy and Wing, 1990).</summary>
 /// <remarks>

@@ -1,4 +1,4 @@
-namespace OrleansKv.Drill.Linearizability;
+namespace OrleansKv.Tool.Drill.Linearizability;
 
 internal enum CallKind
 {

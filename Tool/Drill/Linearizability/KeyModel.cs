@@ -1,7 +1,7 @@
 using static System.Globalization.CultureInfo;
 using static System.Globalization.NumberStyles;
 
-namespace OrleansKv.Drill.Linearizability;
+namespace OrleansKv.Tool.Drill.Linearizability;
 
 /// <summary>The sequential specification: a single copy of a key. The default is a key that was never written.</summary>
 /// <param name="Value">Null if the key has no value.</param>

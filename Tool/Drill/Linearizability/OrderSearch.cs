@@ -1,6 +1,6 @@
 using System.Numerics;
 
-namespace OrleansKv.Drill.Linearizability;
+namespace OrleansKv.Tool.Drill.Linearizability;
 
 /// <summary>What the search does with two orders that differ only in the unknown calls that they have used.</summary>
 internal enum SearchMode

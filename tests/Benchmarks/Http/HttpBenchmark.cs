@@ -3,7 +3,8 @@ using System.Globalization;
 using System.Net.Http.Headers;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 
 namespace OrleansKv.Benchmarks.Http;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 using OrleansKv.Silo;
-using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Benchmarks.Http;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using OrleansKv.Benchmarks.Peers;
-using OrleansKv.Silo;
+using OrleansKv.Commands;
 
 namespace OrleansKv.Benchmarks.Neighbors;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
-using OrleansKv.Silo;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands;
+using OrleansKv.Commands.Processes;
 
 namespace OrleansKv.Benchmarks.Peers;
 

@@ -1,5 +1,5 @@
 using System.Net;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Processes;
 
 namespace OrleansKv.Benchmarks.Peers;
 

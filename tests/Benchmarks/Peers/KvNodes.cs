@@ -2,8 +2,8 @@ using System.Diagnostics;
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
-using OrleansKv.Ring;
 using OrleansKv.Silo;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Benchmarks.Peers;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
-using OrleansKv.Silo;
+using OrleansKv.Commands;
 using StackExchange.Redis;
 
 namespace OrleansKv.Benchmarks.Peers;

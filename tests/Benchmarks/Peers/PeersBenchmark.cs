@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.IO.Compression;
 using System.Runtime.InteropServices;
-using OrleansKv.Silo;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands;
+using OrleansKv.Commands.Processes;
 
 namespace OrleansKv.Benchmarks.Peers;
 

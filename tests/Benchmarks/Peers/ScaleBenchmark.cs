@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Numerics;
-using OrleansKv.Silo;
+using OrleansKv.Commands;
 
 namespace OrleansKv.Benchmarks.Peers;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Up;
 
 namespace OrleansKv.Benchmarks.Peers;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using OrleansKv.Benchmarks.Peers;
-using OrleansKv.Silo;
+using OrleansKv.Commands;
 
 namespace OrleansKv.Benchmarks.Size;
 

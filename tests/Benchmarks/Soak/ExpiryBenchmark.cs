@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using System.Net.Sockets;
 using OrleansKv.Benchmarks.Peers;
-using OrleansKv.Silo;
+using OrleansKv.Commands;
 
 namespace OrleansKv.Benchmarks.Soak;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Benchmarks.Store;
 

@@ -1,5 +1,6 @@
 using System.Net;
 using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
 using OrleansKv.Client.Api.Fakes;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;

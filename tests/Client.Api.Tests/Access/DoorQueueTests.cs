@@ -1,8 +1,8 @@
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
+using OrleansKv.Admission.Queue;
 using OrleansKv.Client.Api.Fakes;
 using OrleansKv.Coordination;
-using OrleansKv.Traffic;
 
 namespace OrleansKv.Client.Api.Access;
 

@@ -1,6 +1,7 @@
 using FsCheck;
 using FsCheck.Fluent;
 using OrleansKv.Access;
+using OrleansKv.Admission.Load;
 using OrleansKv.Client.Api.Fakes;
 
 namespace OrleansKv.Client.Api.Access;

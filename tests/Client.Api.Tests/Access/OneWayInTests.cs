@@ -1,5 +1,6 @@
 using System.Net;
 using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
 using OrleansKv.Client.Api.Fakes;
 
 namespace OrleansKv.Client.Api.Access;

@@ -13,6 +13,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using OrleansKv.Client.Api.Fakes;
 using OrleansKv.Coordination;
+using OrleansKv.Replicas;
 
 namespace OrleansKv.Client.Api.Hosting;
 
@@ -162,7 +163,7 @@ public sealed class EmbeddedApiTests : IAsyncLifetime
             app.MapKvApi();
         });
         Assert.Equal(204, await PutAsync(Keys + "a%2Fb", 1));
-        Assert.Equal(new Replicas.ObjectKey("tenant-b", "a/b"), _cluster.Last<PutRequest>().Key);
+        Assert.Equal(new ObjectKey("tenant-b", "a/b"), _cluster.Last<PutRequest>().Key);
     }
 
     [Fact]

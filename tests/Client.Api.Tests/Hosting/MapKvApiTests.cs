@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using OrleansKv.Client.Api.Fakes;
+using OrleansKv.Coordination;
 
 namespace OrleansKv.Client.Api.Hosting;
 
@@ -18,7 +19,7 @@ public sealed class MapKvApiTests
         await using var host = await ApiHost.StartAsync(kestrel: false);
         Assert.Equal(HttpStatusCode.NoContent, (await host.Client.PutAsync("/v1/buckets/b/keys/a%2Fb", new StringContent("x"))).StatusCode);
         Assert.Equal("x", await host.Client.GetStringAsync("/v1/buckets/b/keys/a%2Fb"));
-        Assert.Equal("a/b", host.Cluster.Last<Coordination.GetRequest>().Key.Key);
+        Assert.Equal("a/b", host.Cluster.Last<GetRequest>().Key.Key);
     }
 
     [Fact]

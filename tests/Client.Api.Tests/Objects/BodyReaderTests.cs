@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
+using OrleansKv.Admission.Load;
 
 namespace OrleansKv.Client.Api.Objects;
 
@@ -8,7 +9,7 @@ namespace OrleansKv.Client.Api.Objects;
 public sealed class BodyReaderTests
 {
     private readonly BodyReader _reader = new(
-        new(new(), new(TimeProvider.System, NullLogger<Traffic.RecentOverload>.Instance), TimeProvider.System),
+        new(new(), new(TimeProvider.System, NullLogger<RecentOverload>.Instance), TimeProvider.System),
         new(0, 0, TimeProvider.System));
 
     private ValueTask<byte[]> ReadAsync(byte[] body, long? declared, int max)

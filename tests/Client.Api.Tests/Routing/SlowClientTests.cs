@@ -6,9 +6,12 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using OrleansKv.Admission.Load;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Admission.Queue;
 using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Fakes;
-using OrleansKv.Client.Api.Hosting;
+using OrleansKv.Client.Api.Hosting.Connections;
 using OrleansKv.Traffic;
 
 namespace OrleansKv.Client.Api.Routing;

@@ -1,6 +1,8 @@
 using System.Net;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Fakes;
 using OrleansKv.Coordination;
 using OrleansKv.Transactions;
@@ -117,7 +119,7 @@ public sealed class TransactionTests : ApiTest
     [Fact]
     public async Task A_full_door_refuses_large_bodies_but_runs_one_that_could_never_fit()
     {
-        var admission = Host.Services.GetRequiredService<Access.FrontDoorAdmission>();
+        var admission = Host.Services.GetRequiredService<FrontDoorAdmission>();
         using (admission.Reserve(Mebibyte - 1000))
         {
             (await SendAsync(Post(Document(Get)), Chunked)).EnsureSuccessStatusCode();
@@ -137,8 +139,8 @@ public sealed class TransactionTests : ApiTest
     public async Task While_others_read_their_answers_a_large_read_is_refused_but_not_the_answer_of_a_commit()
     {
         await using var host = await ApiHost.StartAsync(Options, time: new ManualTime());
-        var downloads = host.Services.GetRequiredService<Access.FrontDoorAdmission>().Downloads;
-        for (var i = 0; i < 2; i++) new Traffic.ClientBuffer(downloads, static () => { }).Hold(Mebibyte, 0);
+        var downloads = host.Services.GetRequiredService<FrontDoorAdmission>().Downloads;
+        for (var i = 0; i < 2; i++) new ClientBuffer(downloads, static () => { }).Hold(Mebibyte, 0);
         host.Cluster.TransactionAnswer = new(null, [new(1, new(default, default, new([.. new byte[100_000]], null, 0, false)))]);
 
         await ProblemAsync(await host.Client.SendAsync(Post(Document(Get))), HttpStatusCode.ServiceUnavailable, "overloaded");

@@ -1,4 +1,4 @@
-using OrleansKv.Drill;
+using OrleansKv.Tool.Drill.Consensus;
 
 namespace OrleansKv.Cluster.Network;
 

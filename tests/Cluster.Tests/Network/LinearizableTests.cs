@@ -1,6 +1,7 @@
 using System.Globalization;
-using OrleansKv.Drill;
-using OrleansKv.Drill.Linearizability;
+using OrleansKv.Tool.Drill;
+using OrleansKv.Tool.Drill.Consensus;
+using OrleansKv.Tool.Drill.Linearizability;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Cluster.Network;

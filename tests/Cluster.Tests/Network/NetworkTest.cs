@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Net.Http.Json;
 using System.Text.Json;
-using OrleansKv.Drill;
+using OrleansKv.Tool.Drill;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Cluster.Network;

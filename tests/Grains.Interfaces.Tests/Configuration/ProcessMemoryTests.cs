@@ -1,3 +1,5 @@
+using OrleansKv.Admission.Memory;
+
 namespace OrleansKv.Configuration;
 
 public sealed class ProcessMemoryTests

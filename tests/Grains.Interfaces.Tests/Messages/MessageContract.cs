@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using System.Reflection;
+using OrleansKv.Redis;
+using OrleansKv.Replicas;
 
 namespace OrleansKv.Messages;
 
@@ -108,7 +110,7 @@ public sealed class MessageContract
     private void CheckType(string where, Type type)
     {
         // It has a codec of its own, with tests of its own.
-        if (type == typeof(Replicas.PackedBatch)) type = typeof(Replicas.LinkBatch);
+        if (type == typeof(PackedBatch)) type = typeof(EnvelopeBatch);
         if (Leaves.Contains(type) || (type.IsInterface && typeof(IAddressable).IsAssignableFrom(type)))
             return;
         if (type.IsGenericType && type.GetGenericTypeDefinition() != typeof(Nullable<>) && type.GetGenericArguments() is [var item] && item == typeof(byte))
@@ -198,7 +200,7 @@ public sealed class MessageContract
 
     /// <summary>ByteStrings is the one exception: it hands its arrays out, and relies on its callers not to change them.</summary>
     private static bool IsBytes(FieldInfo field) =>
-        field.FieldType == typeof(byte[]) || (field.FieldType == typeof(byte[][]) && field.DeclaringType == typeof(Redis.ByteStrings));
+        field.FieldType == typeof(byte[]) || (field.FieldType == typeof(byte[][]) && field.DeclaringType == typeof(ByteStrings));
 
     private static bool HasBytes(Type type, HashSet<Type> visited) =>
         type == typeof(byte[]) || type == typeof(byte[][]) || (!IsFrameworks(type) && visited.Add(type)

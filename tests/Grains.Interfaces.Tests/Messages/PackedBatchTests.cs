@@ -61,10 +61,11 @@ public sealed class PackedBatchTests
             Assert.Throws<FormatException>(new BatchUnpacker(damaged, Wire).Unpack);
     }
 
-    private static LinkBatch BatchOf(params LinkMessage[] messages) =>
+    private static EnvelopeBatch BatchOf(params LinkMessage[] messages) =>
         new(new("n", 1), [.. messages.Select(static (message, id) => new Envelope(id, message))]);
 
-    private static LinkBatch Carry(LinkBatch batch) => Wire.Deserialize<PackedBatch>(Wire.SerializeToArray(new PackedBatch(batch)))!.Batch;
+    private static EnvelopeBatch Carry(EnvelopeBatch batch) =>
+        Wire.Deserialize<PackedBatch>(Wire.SerializeToArray(new PackedBatch(batch)))!.Batch;
 
     private static IEnumerable<FieldInfo> FieldsOf(Type type) =>
         type.GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic).OrderBy(static field => field.MetadataToken);

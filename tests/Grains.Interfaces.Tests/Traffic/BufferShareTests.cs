@@ -1,4 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using OrleansKv.Admission.Load;
+using OrleansKv.Admission.Memory;
 
 namespace OrleansKv.Traffic;
 

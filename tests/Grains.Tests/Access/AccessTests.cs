@@ -4,6 +4,7 @@ using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
+using OrleansKv.Services.Access;
 
 namespace OrleansKv.Access;
 

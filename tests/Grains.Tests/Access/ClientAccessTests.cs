@@ -4,12 +4,14 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
 using Orleans.Core.Internal;
-using OrleansKv.Access.Clients;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Audit;
+using OrleansKv.Changes;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
+using OrleansKv.Hosting;
 using OrleansKv.Listing;
 using OrleansKv.Logging;
 using OrleansKv.Membership;
@@ -17,6 +19,8 @@ using OrleansKv.Reaping;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Semantics;
+using OrleansKv.Services.Access.Clients;
+using OrleansKv.Traffic;
 using OrleansKv.Usage;
 
 namespace OrleansKv.Access;
@@ -30,8 +34,8 @@ public sealed class ClientAccessTests : IAsyncLifetime
     private static readonly Type[] OfNodes =
     [
         typeof(IGossipGrain), typeof(INodeListGrain), typeof(IReapGrain), typeof(IAntiEntropyGrain), typeof(IRingGrain),
-        typeof(IRingAgreementGrain), typeof(ISweepGrain), typeof(Changes.IJournalGrain), typeof(INodeUsageGrain),
-        typeof(Audit.INodeAuditGrain), typeof(Traffic.INodeTrafficGrain), typeof(IEvictionGrain),
+        typeof(IRingAgreementGrain), typeof(ISweepGrain), typeof(IJournalGrain), typeof(INodeUsageGrain),
+        typeof(INodeAuditGrain), typeof(INodeTrafficGrain), typeof(IEvictionGrain),
     ];
 
     private static readonly GrainId Replica = GrainId.Create("keyrange", "0@Silo_0");

@@ -3,8 +3,9 @@ using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
-using OrleansKv.Access.Clients;
-using OrleansKv.Traffic;
+using OrleansKv.Admission.Load;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Services.Access.Clients;
 
 namespace OrleansKv.Access;
 

@@ -1,4 +1,6 @@
+using OrleansKv.Admission.Gate;
 using OrleansKv.Catalog;
+using OrleansKv.Primitives.Catalog;
 
 namespace OrleansKv.Access;
 

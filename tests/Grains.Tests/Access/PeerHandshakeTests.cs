@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
-using OrleansKv.Access.Silos;
+using OrleansKv.Services.Access.Silos;
 
 namespace OrleansKv.Access;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
 using OrleansKv.Transactions;
 using static OrleansKv.Transactions.TransactionAction;
 

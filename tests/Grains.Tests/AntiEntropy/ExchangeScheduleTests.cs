@@ -1,5 +1,7 @@
-using OrleansKv.Membership;
 using OrleansKv.Ring;
+using OrleansKv.Services.AntiEntropy;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.AntiEntropy;
 

@@ -1,10 +1,12 @@
 using System.Collections.Concurrent;
-using OrleansKv.Catalog;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Primitives.Catalog;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.AntiEntropy;

@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 using FsCheck;
 using FsCheck.Fluent;
 using OrleansKv.Replicas;
+using OrleansKv.Services.Indexes;
 using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 
 namespace OrleansKv.AntiEntropy;
 

@@ -1,8 +1,11 @@
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Reaping;
 using OrleansKv.Redis;
 using OrleansKv.Replicas;
+using OrleansKv.Services.AntiEntropy;
+using OrleansKv.Services.Keyspace;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
 using OrleansKv.Versioning;

@@ -1,4 +1,5 @@
-using OrleansKv.Consensus;
+using OrleansKv.Primitives.Versioning;
+using OrleansKv.Services.AntiEntropy;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
 

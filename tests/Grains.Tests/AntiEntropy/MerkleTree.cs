@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using OrleansKv.Primitives;
 using OrleansKv.Replicas;
+using OrleansKv.Services.Indexes;
 using OrleansKv.Storage.Index;
 
 namespace OrleansKv.AntiEntropy;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FsCheck;
 using FsCheck.Fluent;
+using OrleansKv.Primitives;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.AntiEntropy;

@@ -2,6 +2,7 @@ using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Membership;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.AntiEntropy;
@@ -54,7 +55,7 @@ public sealed class NodeMeetingsTests : ThreeFoundersTests
         Stores["Silo_2"] = new FaultyNodeStore(new Actor("Silo_2", 2));
         string[] spares = ["Silo_3", "Silo_4", "Silo_5"];
         foreach (var node in spares.Append("Silo_2")) await Kv.StartUnseenAsync(node);
-        foreach (var node in spares) await Eventually.TrueAsync(() => Task.FromResult(Kv.ServiceOf<Membership.ActiveNodes>(node).IsActive("Silo_2")), $"{node} sees the node");
+        foreach (var node in spares) await Eventually.TrueAsync(() => Task.FromResult(Kv.ServiceOf<ActiveNodes>(node).IsActive("Silo_2")), $"{node} sees the node");
         Assert.Null(CompletenessOf("Silo_2").LostDisk);
 
         await Kv.StartUnseenAsync("Silo_0");

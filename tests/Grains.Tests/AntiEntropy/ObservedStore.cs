@@ -1,4 +1,5 @@
 using OrleansKv.Replicas;
+using OrleansKv.Services.Indexes;
 using OrleansKv.Storage;
 using OrleansKv.Versioning;
 

@@ -2,10 +2,11 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text;
 using OrleansKv.Cluster;
-using OrleansKv.Coordination;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Services.AntiEntropy;
 using OrleansKv.Storage.Postgres;
 using OrleansKv.Storage.States;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.AntiEntropy;
 

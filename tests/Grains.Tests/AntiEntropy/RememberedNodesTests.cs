@@ -1,6 +1,7 @@
 using System.Globalization;
 using FsCheck;
 using FsCheck.Fluent;
+using OrleansKv.Services.AntiEntropy;
 
 namespace OrleansKv.AntiEntropy;
 

@@ -1,7 +1,10 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using OrleansKv.Catalog;
 using OrleansKv.Coordination;
+using OrleansKv.Primitives;
+using OrleansKv.Primitives.Catalog;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
+using OrleansKv.Services.Indexes;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;

@@ -1,6 +1,7 @@
 using OrleansKv.Replicas;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.AntiEntropy;

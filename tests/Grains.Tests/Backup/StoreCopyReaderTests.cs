@@ -1,4 +1,5 @@
 using OrleansKv.Replicas;
+using OrleansKv.Services.Backup;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;

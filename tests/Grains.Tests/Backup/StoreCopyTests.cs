@@ -2,6 +2,8 @@ using System.Globalization;
 using System.Text;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Deletions;
+using OrleansKv.Primitives.Deletions;
+using OrleansKv.Services.Backup;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;

@@ -1,7 +1,10 @@
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Catalog;
 using OrleansKv.DataTypes;
 using OrleansKv.Membership;
+using OrleansKv.Primitives.Catalog;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
 

@@ -1,6 +1,8 @@
 using OrleansKv.Access;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
 using OrleansKv.Deletions;
+using OrleansKv.Primitives.Catalog;
 using OrleansKv.Replication;
 using OrleansKv.Versioning;
 

@@ -1,5 +1,7 @@
 using OrleansKv.Access;
+using OrleansKv.Primitives.Catalog;
 using OrleansKv.Ring;
+using OrleansKv.Services.Rebalancing;
 
 namespace OrleansKv.Catalog;
 

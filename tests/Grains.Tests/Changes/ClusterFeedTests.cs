@@ -2,6 +2,7 @@ using System.Text;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Hosting;
+using OrleansKv.Services.Changes.Journals;
 using OrleansKv.Storage.Postgres;
 using OrleansKv.Versioning;
 

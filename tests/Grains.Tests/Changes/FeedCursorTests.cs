@@ -1,5 +1,7 @@
 using System.Buffers;
 using System.Collections.Immutable;
+using OrleansKv.Services.Changes;
+using OrleansKv.Services.Changes.Journals;
 
 namespace OrleansKv.Changes;
 

@@ -4,7 +4,7 @@ using OrleansKv.Coordination;
 using OrleansKv.Hosting;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Cluster;

@@ -1,5 +1,5 @@
 using Orleans.Metadata;
-using OrleansKv.Membership;
+using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Cluster;
 

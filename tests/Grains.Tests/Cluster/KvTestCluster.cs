@@ -3,15 +3,17 @@ using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;
 using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Hosting;
 using OrleansKv.Membership;
+using OrleansKv.Primitives.Catalog;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Services.AntiEntropy;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
 using OrleansKv.Testing;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Cluster;
 

@@ -1,7 +1,9 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Membership;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
+using OrleansKv.Topology.Membership;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Cluster;

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
-using OrleansKv.Configuration;
+using OrleansKv.Admission.Memory;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
 using OrleansKv.Replicas;
 using OrleansKv.Storage;
 using OrleansKv.Versioning;

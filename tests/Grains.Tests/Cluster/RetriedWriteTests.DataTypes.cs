@@ -1,5 +1,8 @@
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.DataTypes;
 using OrleansKv.DataTypes;
+using OrleansKv.Primitives.Crdts;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 

@@ -1,9 +1,15 @@
 using System.Text;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Writes;
+using OrleansKv.DataTypes;
 using OrleansKv.Membership;
+using OrleansKv.Primitives.Catalog;
+using OrleansKv.Primitives.Rules;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Cluster;
@@ -161,9 +167,9 @@ public sealed partial class RetriedWriteTests(RetriedWriteTests.ThreeNodes nodes
     {
         await using var kv = _kv = await KvTestCluster.StartAsync(3);
         kv.EntersByFirstNode = true;
-        var (key, counter) = (KeyIn("eventual"), await ValueOfAsync(DataTypes.DataType.Counter));
+        var (key, counter) = (KeyIn("eventual"), await ValueOfAsync(DataType.Counter));
         Assert.Null((await At<ICoordinatorGrain>("Silo_2").PutAsync(Put(key, "v", "id") with { W = 3 }, default)).Error);
-        Assert.Null((await At<DataTypes.IDataGrain>("Silo_2").UpdateAsync(new(counter, Increment(5), "id", W: 3), default)).Error);
+        Assert.Null((await At<IDataGrain>("Silo_2").UpdateAsync(new(counter, Increment(5), "id", W: 3), default)).Error);
         await kv.DeleteAsync(key, w: 3);
         await kv.KillAsync("Silo_2");
         await CheckAsync("Silo_0");
@@ -173,7 +179,7 @@ public sealed partial class RetriedWriteTests(RetriedWriteTests.ThreeNodes nodes
         async Task CheckAsync(string node)
         {
             Assert.Null((await At<ICoordinatorGrain>(node).PutAsync(Put(key, "v", "id"), default)).Error);
-            AssertReused((await At<DataTypes.IDataGrain>(node).UpdateAsync(new(counter, Increment(7), "id"), default)).Error);
+            AssertReused((await At<IDataGrain>(node).UpdateAsync(new(counter, Increment(7), "id"), default)).Error);
             Assert.Empty(await kv.ValuesAsync(key));
         }
     }

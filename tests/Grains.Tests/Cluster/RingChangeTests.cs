@@ -2,10 +2,14 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
+using OrleansKv.Hosting;
 using OrleansKv.Membership;
+using OrleansKv.Primitives.Catalog;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Cluster;

@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
+using OrleansKv.Primitives.Telemetry;
 using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Cluster;

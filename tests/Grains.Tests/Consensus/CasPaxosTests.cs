@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using OrleansKv.Primitives.Consensus;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Consensus;
@@ -50,7 +52,7 @@ public sealed class CasPaxosTests
     [Fact]
     public void A_majority_without_the_proposer_is_no_quorum()
     {
-        var quorums = new Quorums("b", 3, ["a", "b", "c"], []);
+        var quorums = new AcceptorQuorums("b", 3, ["a", "b", "c"], []);
         Assert.False(quorums.IsQuorum(0b110));
         Assert.True(quorums.IsQuorum(0b101));
     }
@@ -71,7 +73,7 @@ public sealed class CasPaxosTests
 
     internal static IEnumerable<HashSet<string>> QuorumsOf(int n, ImmutableArray<string> homes, ImmutableArray<string> others) =>
         from proposer in homes.Take(n)
-        let quorums = new Quorums(proposer, n, homes, others)
+        let quorums = new AcceptorQuorums(proposer, n, homes, others)
         from set in Enumerable.Range(0, quorums.All + 1)
         where quorums.IsQuorum(set)
         select quorums.Nodes.Where((_, i) => (set & (1 << i)) != 0).ToHashSet();

@@ -1,11 +1,15 @@
 using Microsoft.Extensions.DependencyInjection;
-using OrleansKv.AntiEntropy;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Deletions;
+using OrleansKv.Primitives.Replication;
 using OrleansKv.Redis;
 using OrleansKv.Replication;
 using OrleansKv.Ring;
+using OrleansKv.Services.PubSub;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Consensus;
 

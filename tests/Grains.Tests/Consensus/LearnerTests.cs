@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using OrleansKv.Primitives.Consensus;
 using static OrleansKv.Consensus.CasPaxosTests;
 
 namespace OrleansKv.Consensus;

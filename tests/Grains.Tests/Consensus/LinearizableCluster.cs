@@ -1,9 +1,12 @@
 using System.Collections.Concurrent;
 using OrleansKv.Cluster;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Consensus;

@@ -1,5 +1,7 @@
-using OrleansKv.Catalog;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Primitives.Catalog;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 

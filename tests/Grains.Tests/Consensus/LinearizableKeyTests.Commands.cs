@@ -1,8 +1,8 @@
 using System.Text;
 using OrleansKv.Coordination;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Redis;
 using OrleansKv.Replicas;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Consensus;
 

@@ -1,7 +1,11 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Consensus;
 using OrleansKv.DataTypes;
+using OrleansKv.Primitives;
+using OrleansKv.Primitives.Consensus;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Reaping;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;

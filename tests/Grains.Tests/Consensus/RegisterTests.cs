@@ -1,6 +1,7 @@
 using System.Text;
+using OrleansKv.Primitives.Consensus;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Consensus;
 

@@ -1,3 +1,4 @@
+using OrleansKv.Primitives.Catalog;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;

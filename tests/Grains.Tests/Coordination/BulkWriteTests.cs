@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using OrleansKv.Cluster;
+using OrleansKv.Coordination.Bulk;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;

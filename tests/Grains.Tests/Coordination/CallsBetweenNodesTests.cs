@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using OrleansKv.Admission.Memory;
 using OrleansKv.Cluster;
-using OrleansKv.Configuration;
 using OrleansKv.Hosting;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;

@@ -1,3 +1,5 @@
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 

@@ -1,4 +1,5 @@
 using OrleansKv.Membership;
+using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Coordination;
 

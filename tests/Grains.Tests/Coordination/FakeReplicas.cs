@@ -1,10 +1,16 @@
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging.Abstractions;
-using OrleansKv.Configuration;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Writes;
 using OrleansKv.Membership;
-using OrleansKv.Pacing;
+using OrleansKv.Primitives.Pacing;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;

@@ -1,3 +1,5 @@
+using OrleansKv.Coordination.Reads;
+
 namespace OrleansKv.Coordination;
 
 public sealed class HedgeBudgetTests

@@ -1,3 +1,4 @@
+using OrleansKv.Coordination.Reads;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 

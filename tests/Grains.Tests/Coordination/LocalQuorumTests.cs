@@ -1,3 +1,6 @@
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Writes;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 

@@ -1,5 +1,6 @@
+using OrleansKv.Coordination.Reads;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;

@@ -1,3 +1,5 @@
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 

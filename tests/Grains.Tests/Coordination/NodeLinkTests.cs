@@ -1,3 +1,4 @@
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
@@ -240,7 +241,7 @@ public sealed class NodeLinkTests
 
     private sealed class OtherEnd : ILinkGrain, ICallDispatcher
     {
-        public List<LinkBatch> Batches { get; } = [];
+        public List<EnvelopeBatch> Batches { get; } = [];
 
         public TaskCompletionSource Ping { get; set; } = new();
 
@@ -252,7 +253,7 @@ public sealed class NodeLinkTests
 
         public void Dispatch(NodeLink link, long id, LinkMessage message) => Received.Add(id);
 
-        public ValueTask DeliverAsync(LinkBatch batch)
+        public ValueTask DeliverAsync(EnvelopeBatch batch)
         {
             Batches.Add(batch);
             return ValueTask.CompletedTask;

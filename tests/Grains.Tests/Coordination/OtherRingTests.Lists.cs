@@ -1,9 +1,11 @@
 using System.Reflection;
 using OrleansKv.AntiEntropy;
-using OrleansKv.DataTypes;
+using OrleansKv.Coordination.DataTypes;
+using OrleansKv.Coordination.Walks;
 using OrleansKv.Listing;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Services.Listing;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Coordination;
 

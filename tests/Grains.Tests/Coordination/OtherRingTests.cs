@@ -1,7 +1,12 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Writes;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;

@@ -1,5 +1,6 @@
 using OrleansKv.Hosting;
 using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Coordination;
 

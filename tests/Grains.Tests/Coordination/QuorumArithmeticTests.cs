@@ -1,3 +1,5 @@
+using OrleansKv.Primitives.Rules;
+
 namespace OrleansKv.Coordination;
 
 public sealed class QuorumArithmeticTests

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using OrleansKv.Coordination.Quorums;
 
 namespace OrleansKv.Coordination;
 

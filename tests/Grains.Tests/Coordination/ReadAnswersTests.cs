@@ -1,3 +1,5 @@
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;

@@ -1,5 +1,6 @@
 using FsCheck;
 using FsCheck.Fluent;
+using OrleansKv.Coordination.Quorums;
 
 namespace OrleansKv.Coordination;
 

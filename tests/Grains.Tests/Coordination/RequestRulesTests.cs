@@ -1,3 +1,4 @@
+using OrleansKv.Primitives.Rules;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Coordination;

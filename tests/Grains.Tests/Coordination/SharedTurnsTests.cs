@@ -1,3 +1,5 @@
+using OrleansKv.Primitives.Pacing;
+
 namespace OrleansKv.Coordination;
 
 public sealed class SharedTurnsTests

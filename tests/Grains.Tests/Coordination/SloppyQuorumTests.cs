@@ -1,5 +1,7 @@
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Writes;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;

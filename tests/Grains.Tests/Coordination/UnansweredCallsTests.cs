@@ -1,3 +1,5 @@
+using OrleansKv.Coordination.Reads;
+using OrleansKv.Coordination.Writes;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 

@@ -1,4 +1,4 @@
-using OrleansKv.Configuration;
+using OrleansKv.Admission.Memory;
 
 namespace OrleansKv.Coordination;
 

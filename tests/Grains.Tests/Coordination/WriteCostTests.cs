@@ -3,9 +3,11 @@ using OrleansKv.Cluster;
 using OrleansKv.Consensus;
 using OrleansKv.DataTypes;
 using OrleansKv.Pinning;
+using OrleansKv.Primitives.Crdts;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;

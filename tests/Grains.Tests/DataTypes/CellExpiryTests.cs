@@ -1,4 +1,6 @@
 using System.Buffers;
+using OrleansKv.Primitives.Crdts;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;

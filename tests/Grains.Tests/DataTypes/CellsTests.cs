@@ -1,3 +1,5 @@
+using OrleansKv.Primitives.Crdts;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using OrleansKv.Primitives.Crdts;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.DataTypes;

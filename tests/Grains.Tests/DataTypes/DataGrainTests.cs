@@ -2,10 +2,14 @@ using System.Collections.Concurrent;
 using System.Text;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.DataTypes;
 using OrleansKv.Listing;
 using OrleansKv.Membership;
+using OrleansKv.Primitives.Crdts;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.DataTypes;
@@ -299,7 +303,7 @@ public sealed class DataGrainTests(DataGrainTests.ThreeNodes nodes) : IClassFixt
     private async Task<IKeyRangeGrain> ReplicaAsync(ObjectKey key, string node)
     {
         var ranges = (await Kv.Cluster.GetClusterAsync()).KeyRanges;
-        return Kv.Grains.GetGrain<IKeyRangeGrain>($"{Ring.KeySpace.RangeOf(key.Bucket, key.Key, ranges)}@{node}");
+        return Kv.Grains.GetGrain<IKeyRangeGrain>($"{KeySpace.RangeOf(key.Bucket, key.Key, ranges)}@{node}");
     }
 
     private IDataGrain Data => Kv.Grains.GetGrain<IDataGrain>(0);

@@ -1,7 +1,10 @@
 using System.Collections.Concurrent;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.DataTypes;
 using OrleansKv.Listing;
+using OrleansKv.Primitives.Crdts;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Storage;
 using OrleansKv.Versioning;

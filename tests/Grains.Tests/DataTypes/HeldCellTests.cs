@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using OrleansKv.Primitives.Crdts;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.DataTypes;

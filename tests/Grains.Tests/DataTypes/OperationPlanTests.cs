@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
+using OrleansKv.Primitives.Crdts;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.DataTypes;
 
@@ -113,8 +115,8 @@ public sealed class OperationPlanTests
     [Fact]
     public void Cells_lie_where_their_value_does()
     {
-        Assert.Equal(Ring.KeySpace.PositionOf("b", "key"), Ring.KeySpace.PositionOf("$data:b", "key\0sx"));
-        Assert.NotEqual(Ring.KeySpace.PositionOf("b", "key"), Ring.KeySpace.PositionOf("$data:b", "key2\0sx"));
+        Assert.Equal(KeySpace.PositionOf("b", "key"), KeySpace.PositionOf("$data:b", "key\0sx"));
+        Assert.NotEqual(KeySpace.PositionOf("b", "key"), KeySpace.PositionOf("$data:b", "key2\0sx"));
     }
 
     [Theory]

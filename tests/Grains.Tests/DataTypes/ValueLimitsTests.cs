@@ -1,4 +1,5 @@
 using OrleansKv.Listing;
+using OrleansKv.Primitives.Crdts;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 

@@ -1,11 +1,13 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using OrleansKv.Catalog;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
+using OrleansKv.Primitives.Catalog;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Services.Handoff;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
 using OrleansKv.Versioning;

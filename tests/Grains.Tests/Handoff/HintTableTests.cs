@@ -1,8 +1,11 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Coordination;
 using OrleansKv.Listing;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
+using OrleansKv.Services.Handoff;
 using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 using OrleansKv.Storage.Postgres;
 using OrleansKv.Versioning;
 

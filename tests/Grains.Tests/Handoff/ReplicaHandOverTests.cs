@@ -1,8 +1,12 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Primitives.Rules;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Services.Handoff;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 

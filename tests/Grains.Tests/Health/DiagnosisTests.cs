@@ -1,5 +1,6 @@
 using FsCheck;
 using FsCheck.Fluent;
+using OrleansKv.Coordination.Health;
 using OrleansKv.Membership;
 
 namespace OrleansKv.Health;

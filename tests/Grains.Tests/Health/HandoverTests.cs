@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using OrleansKv.Cluster;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Hosting;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;

@@ -1,3 +1,4 @@
+using OrleansKv.Coordination.Health;
 using OrleansKv.Membership;
 using OrleansKv.Storage;
 

@@ -1,4 +1,6 @@
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Reads;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;

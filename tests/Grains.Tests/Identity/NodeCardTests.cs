@@ -1,6 +1,8 @@
-using OrleansKv.Catalog;
+using OrleansKv.Primitives.Catalog;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Topology.Identity;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Upgrade;
 
 namespace OrleansKv.Identity;

@@ -3,6 +3,7 @@ using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Primitives.Rules;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 

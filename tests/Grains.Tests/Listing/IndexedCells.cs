@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using OrleansKv.AntiEntropy;
-using OrleansKv.DataTypes;
+using OrleansKv.Primitives.Crdts;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Listing;

@@ -1,4 +1,6 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination.Walks;
+using OrleansKv.Replicas;
 
 namespace OrleansKv.Listing;
 

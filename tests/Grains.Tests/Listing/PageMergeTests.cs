@@ -1,3 +1,5 @@
+using OrleansKv.Coordination.Walks;
+
 namespace OrleansKv.Listing;
 
 /// <summary>Seeded properties of the merge, against replicas that each hold a random part of the keys in random versions.</summary>

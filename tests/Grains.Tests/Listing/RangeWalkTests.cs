@@ -1,4 +1,5 @@
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Walks;
 
 namespace OrleansKv.Listing;
 

@@ -1,4 +1,6 @@
-using OrleansKv.DataTypes;
+using OrleansKv.Primitives.Crdts;
+using OrleansKv.Replicas;
+using OrleansKv.Services.Listing;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Listing;

@@ -1,4 +1,5 @@
 using OrleansKv.Ring;
+using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Membership;
 

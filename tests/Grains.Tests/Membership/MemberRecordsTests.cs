@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FsCheck;
 using FsCheck.Fluent;
+using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Membership;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Membership;
 

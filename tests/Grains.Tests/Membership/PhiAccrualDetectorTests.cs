@@ -1,3 +1,5 @@
+using OrleansKv.Topology.Membership;
+
 namespace OrleansKv.Membership;
 
 public sealed class PhiAccrualDetectorTests

@@ -1,3 +1,5 @@
+using OrleansKv.Primitives.Pacing;
+
 namespace OrleansKv.Pacing;
 
 /// <summary>Clients at work.</summary>

@@ -1,3 +1,5 @@
+using OrleansKv.Primitives.Pacing;
+
 namespace OrleansKv.Pacing;
 
 public sealed class ForegroundLatencyTests
@@ -97,5 +99,5 @@ public sealed class ForegroundLatencyTests
         Assert.Equal(1, _foreground.Slowdown);
     }
 
-    private void Run(TimeSpan duration, TimeSpan time) => Pacing.Foreground.Run(_foreground, _time, duration, time);
+    private void Run(TimeSpan duration, TimeSpan time) => Foreground.Run(_foreground, _time, duration, time);
 }

@@ -1,6 +1,6 @@
 using System.Reflection.Metadata;
 using System.Reflection.PortableExecutable;
-using OrleansKv.Replicas;
+using OrleansKv.Hosting;
 
 namespace OrleansKv.PlantedBugs;
 

@@ -1,5 +1,8 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
+using OrleansKv.Services.Indexes;
+using OrleansKv.Services.Reaping;
 using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
 

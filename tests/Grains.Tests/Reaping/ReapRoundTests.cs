@@ -1,5 +1,7 @@
 using OrleansKv.Ring;
+using OrleansKv.Services.Reaping;
 using OrleansKv.Storage.Index;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Reaping;
 

@@ -1,5 +1,7 @@
-using OrleansKv.Membership;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
+using OrleansKv.Services.Reaping;
+using OrleansKv.Topology.Membership;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Reaping;

@@ -2,10 +2,11 @@ using System.Collections.Concurrent;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Listing;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Reaping;
@@ -194,7 +195,7 @@ public sealed class ReapingTests : IAsyncLifetime
         var nodes = new List<string>();
         foreach (var replica in located.Replicas)
         {
-            if (replica.State == Membership.ReplicaState.Unreachable) continue;
+            if (replica.State == ReplicaState.Unreachable) continue;
             var read = await _kv.Grains.GetGrain<IKeyRangeGrain>(new KeyRangeId(located.Range, replica.Node).ToString()).ReadAsync(key, ring.Version);
             if (read.Status == ReadStatus.Found) nodes.Add(replica.Node);
         }

@@ -3,8 +3,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Hosting;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
+using OrleansKv.Topology;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Reminders;

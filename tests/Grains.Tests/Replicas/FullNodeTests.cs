@@ -2,8 +2,10 @@ using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Cluster;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
 using OrleansKv.DataTypes;
 using OrleansKv.Hosting;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Redis;
 using OrleansKv.Versioning;
 

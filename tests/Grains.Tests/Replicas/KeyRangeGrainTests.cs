@@ -1,9 +1,10 @@
 using Microsoft.Extensions.Hosting;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
-using OrleansKv.Ring;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;

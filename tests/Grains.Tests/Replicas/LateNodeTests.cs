@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text;
+using OrleansKv.Admission.Memory;
 using OrleansKv.Cluster;
-using OrleansKv.Configuration;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Versioning;

@@ -2,9 +2,11 @@ using System.Collections.Concurrent;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Deletions;
-using OrleansKv.Ring;
+using OrleansKv.Primitives.Deletions;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;

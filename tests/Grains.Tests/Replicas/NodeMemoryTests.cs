@@ -1,5 +1,5 @@
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Storage.Postgres;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 

@@ -1,4 +1,6 @@
 using OrleansKv.Coordination;
+using OrleansKv.Primitives.Rules;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;

@@ -1,6 +1,7 @@
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Handoff;
+using OrleansKv.Primitives.Rules;
 using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 

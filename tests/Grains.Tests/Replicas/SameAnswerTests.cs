@@ -2,8 +2,9 @@ using System.Collections.Concurrent;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Hosting;
-using OrleansKv.Ring;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Storage.Log;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;

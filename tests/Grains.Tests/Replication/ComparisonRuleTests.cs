@@ -1,5 +1,9 @@
 using OrleansKv.Deletions;
-using OrleansKv.Ring;
+using OrleansKv.Primitives.Deletions;
+using OrleansKv.Primitives.Replication;
+using OrleansKv.Primitives.Versioning;
+using OrleansKv.Services.Replication;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replication;

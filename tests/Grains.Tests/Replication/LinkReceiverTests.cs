@@ -1,7 +1,10 @@
 using OrleansKv.Backup;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
 using OrleansKv.Deletions;
+using OrleansKv.Primitives.Versioning;
+using OrleansKv.Services.Replication;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replication;

@@ -1,6 +1,10 @@
 using System.Text;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Primitives.Replication;
+using OrleansKv.Primitives.Versioning;
+using OrleansKv.Services.Replication;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replication;

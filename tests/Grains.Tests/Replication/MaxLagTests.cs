@@ -1,3 +1,5 @@
+using OrleansKv.Primitives.Replication;
+
 namespace OrleansKv.Replication;
 
 public sealed class MaxLagTests

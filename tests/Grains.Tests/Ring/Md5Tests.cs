@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Ring;
 

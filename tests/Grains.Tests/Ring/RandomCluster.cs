@@ -1,4 +1,5 @@
 using System.Numerics;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Ring;
 

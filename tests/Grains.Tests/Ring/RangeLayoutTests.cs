@@ -1,4 +1,5 @@
-using OrleansKv.Coordination;
+using OrleansKv.Primitives.Rules;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Ring;
 

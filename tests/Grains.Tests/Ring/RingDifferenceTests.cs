@@ -1,3 +1,5 @@
+using OrleansKv.Topology.Ring;
+
 namespace OrleansKv.Ring;
 
 public sealed class RingDifferenceTests

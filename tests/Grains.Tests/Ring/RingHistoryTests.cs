@@ -1,6 +1,8 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Ring;

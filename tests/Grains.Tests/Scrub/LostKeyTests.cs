@@ -4,6 +4,7 @@ using OrleansKv.Deletions;
 using OrleansKv.Listing;
 using OrleansKv.Redis;
 using OrleansKv.Replicas;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Scrub;
 
@@ -36,7 +37,7 @@ public sealed class LostKeyTests : ScrubCluster
             await Kv.KillAsync(node);
             await Kv.RestartAsync(node);
             await Eventually.TrueAsync(
-                () => Task.FromResult(Kv.ServiceOf<AntiEntropy.RangeCompleteness>(node).Lacking == 0), $"{node} is refilled");
+                () => Task.FromResult(Kv.ServiceOf<RangeCompleteness>(node).Lacking == 0), $"{node} is refilled");
         }
 
         await AssertLostAsync();

@@ -2,8 +2,10 @@ using System.Text;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
 using OrleansKv.DataTypes;
 using OrleansKv.Hosting;
+using OrleansKv.Membership;
 using OrleansKv.Redis;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;
@@ -61,7 +63,7 @@ public abstract class ScrubCluster : IAsyncLifetime
 
     private protected Task AwaitCopiesAsync(ObjectKey key) => Eventually.TrueAsync(
         async () => (await Kv.LocateAsync(key)).Replicas.Where(static each => each.IsHome).ToList() is var homes
-            && homes.TrueForAll(each => each.State == Membership.ReplicaState.Present && each.ETag == homes[0].ETag),
+            && homes.TrueForAll(each => each.State == ReplicaState.Present && each.ETag == homes[0].ETag),
         "all replicas have the value");
 
     private protected void Flip(string text, params string[] nodes) =>

@@ -1,4 +1,5 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Services.Scrub;
 
 namespace OrleansKv.Scrub;
 

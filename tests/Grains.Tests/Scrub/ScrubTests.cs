@@ -1,5 +1,7 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.DataTypes;
+using OrleansKv.Services.AntiEntropy;
+using OrleansKv.Services.Scrub;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
 

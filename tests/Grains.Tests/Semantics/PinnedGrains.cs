@@ -1,7 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Runtime.Hosting;
-using OrleansKv.Membership;
 using OrleansKv.Pinning;
+using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Semantics;
 

@@ -1,3 +1,4 @@
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
@@ -85,7 +86,7 @@ public abstract class NodeStoreContractTests : NodeStoreSuite
         var range = await (await OpenAsync()).RangeAsync(3);
         var (first, second) = (LogStores.SetOf("one", 1), LogStores.SetOf("two", 2));
         var digest = await range.WriteAsync(Key, first);
-        Assert.Equal(Log.RecordCodec.DigestOf(3, Key, first), digest);
+        Assert.Equal(RecordCodec.DigestOf(3, Key, first), digest);
         Assert.Equal([new StoredKey(Key, digest)], await range.ListAsync());
         Assert.NotEqual(digest, await range.WriteAsync(Key, second));
         Assert.Equal(digest, await range.WriteAsync(Key, LogStores.SetOf("one", 1)));
@@ -100,7 +101,7 @@ public abstract class NodeStoreContractTests : NodeStoreSuite
         for (var i = 0; i < sets.Length; i++)
         {
             var digest = await range.WriteAsync(LogStores.Key(i), sets[i]);
-            Assert.Equal(Log.RecordCodec.DigestOf(3, LogStores.Key(i), sets[i]), digest);
+            Assert.Equal(RecordCodec.DigestOf(3, LogStores.Key(i), sets[i]), digest);
             Assert.Equal(i < LogStores.Ending.Length, RecordDigest.MayEnd(digest));
             Assert.Contains(new StoredKey(LogStores.Key(i), digest), await range.ListAsync());
             Assert.Equal(sets[i].Siblings[0].Content.ExpiresAt, (await range.ReadAsync(LogStores.Key(i)))!.Siblings[0].Content.ExpiresAt);

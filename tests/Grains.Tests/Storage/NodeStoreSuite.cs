@@ -1,3 +1,4 @@
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;

@@ -1,5 +1,7 @@
 using FsCheck;
 using FsCheck.Fluent;
+using OrleansKv.Admission.Queue;
+using OrleansKv.Services.Traffic;
 
 namespace OrleansKv.Traffic;
 

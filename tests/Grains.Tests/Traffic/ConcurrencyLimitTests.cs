@@ -1,5 +1,6 @@
 using FsCheck;
 using FsCheck.Fluent;
+using OrleansKv.Admission.Queue;
 
 namespace OrleansKv.Traffic;
 

@@ -1,8 +1,12 @@
 using OrleansKv.Access;
+using OrleansKv.Admission.Queue;
+using OrleansKv.AntiEntropy;
 using OrleansKv.Audit;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Deletions;
+using OrleansKv.Scrub;
+using OrleansKv.Services.Audit;
 
 namespace OrleansKv.Traffic;
 
@@ -31,8 +35,8 @@ public sealed class OrleansClientTests
         Assert.Contains("the access key 'shop' from 127.0.0.1 in the bucket 'b'", top.Summary);
         Assert.True(Assert.Single(top.Clients) is { Name: "shop", RequestsPerSecond: > 0, RefusedPerSecond: > 0 });
 
-        await kv.Grains.GetGrain<Scrub.IClusterScrubGrain>(0).RequestScrubAsync("nobody");
-        for (var i = 0; i < 3; i++) await kv.Grains.GetGrain<AntiEntropy.IRepairGrain>(0).StartAsync(null, null);
+        await kv.Grains.GetGrain<IClusterScrubGrain>(0).RequestScrubAsync("nobody");
+        for (var i = 0; i < 3; i++) await kv.Grains.GetGrain<IRepairGrain>(0).StartAsync(null, null);
         await kv.KillAsync("Silo_2");
         RequestContext.Set(PresentedKey.ContextName, shopText);
         RequestContext.Set(Requester.ContextName, "192.0.2.7");

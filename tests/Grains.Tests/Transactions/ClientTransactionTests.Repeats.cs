@@ -3,6 +3,10 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Cluster;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Transactions;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Transactions;

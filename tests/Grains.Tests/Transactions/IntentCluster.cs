@@ -1,11 +1,14 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Cluster;
-using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Hosting;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Usage;
 using OrleansKv.Versioning;
 
@@ -72,7 +75,7 @@ internal static class HeldRegisters
     public static async Task<VersionSet?[]> CopiesAsync(this KvTestCluster kv, ObjectKey key)
     {
         var ring = kv.ServiceOf<Peers>("Silo_0").Ring.Snapshot;
-        var range = Ring.KeySpace.RangeOf(key.Bucket, key.Key, ring.KeyRanges);
+        var range = KeySpace.RangeOf(key.Bucket, key.Key, ring.KeyRanges);
         var homes = ring.LayoutOf(range).ReadList.Take(kv.ServiceOf<BucketLookup>("Silo_0").PropertiesOf(key.Bucket).N);
         return await Task.WhenAll(homes.Select(
             async node => (await kv.Grains.Replica<IKeyRangeGrain>(range, node).ReadAsync(key, ring.VersionOf(range))).Set));

@@ -1,5 +1,8 @@
 using System.Text;
 using OrleansKv.Consensus;
+using OrleansKv.Primitives.Consensus;
+using OrleansKv.Primitives.Transactions;
+using OrleansKv.Primitives.Versioning;
 
 namespace OrleansKv.Transactions;
 

@@ -1,4 +1,5 @@
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Transactions;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Transactions;

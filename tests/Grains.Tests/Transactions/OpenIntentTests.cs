@@ -1,10 +1,18 @@
 using OrleansKv.Cluster;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Deletions;
+using OrleansKv.Primitives.Consensus;
+using OrleansKv.Primitives.Deletions;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Redis;
 using OrleansKv.Replicas;
 using OrleansKv.Replication;
+using OrleansKv.Services.Transactions;
+using OrleansKv.Topology.Ring;
+using OrleansKv.Versioning;
 using static OrleansKv.Transactions.SteppedTransaction;
 
 namespace OrleansKv.Transactions;
@@ -138,11 +146,11 @@ public sealed partial class OpenIntentTests(IntentCluster cluster) : IClassFixtu
     internal async Task The_last_of_a_disk_takes_only_small_answers(int bytes, WriteStatus expected)
     {
         ObjectKey key = new(RegisterRecords.TransactionsOf(3), $"answer/{_bucket}");
-        var replica = await _kv.Service<Peers>().OpenOwnAsync(Ring.KeySpace.RangeOf(key.Bucket, key.Key, IntentCluster.Ranges));
+        var replica = await _kv.Service<Peers>().OpenOwnAsync(KeySpace.RangeOf(key.Bucket, key.Key, IntentCluster.Ranges));
         await cluster.LeaveFreeAsync(Exhausted);
 
         var record = StoredIntentTests.RecordOf(value: null, staged: new string('x', bytes));
-        MergeCommand repair = new(key, record, Versioning.ConflictPolicy.Siblings, RingVersion: 1);
+        MergeCommand repair = new(key, record, ConflictPolicy.Siblings, RingVersion: 1);
         WriteStatus status;
         // Reaping changes the ticket.
         do status = await replica.MergeAsync(repair with { RepairTicket = replica.RepairTicket });

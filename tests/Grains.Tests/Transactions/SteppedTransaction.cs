@@ -1,10 +1,13 @@
 using System.Text;
-using OrleansKv.Catalog;
 using OrleansKv.Cluster;
 using OrleansKv.Consensus;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Transactions;
+using OrleansKv.Primitives.Catalog;
+using OrleansKv.Primitives.Transactions;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Transactions;
 

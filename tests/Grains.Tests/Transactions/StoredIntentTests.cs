@@ -1,11 +1,13 @@
 using OrleansKv.AntiEntropy;
-using OrleansKv.Backup;
 using OrleansKv.Configuration;
-using OrleansKv.Consensus;
+using OrleansKv.Primitives.Consensus;
+using OrleansKv.Primitives.Transactions;
+using OrleansKv.Primitives.Versioning;
+using OrleansKv.Services.Backup;
+using OrleansKv.Services.Transfer;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;
 using OrleansKv.Storage.Postgres;
-using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Transactions;

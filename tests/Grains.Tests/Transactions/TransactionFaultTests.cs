@@ -2,10 +2,15 @@ using System.Collections.Concurrent;
 using OrleansKv.Changes;
 using OrleansKv.Cluster;
 using OrleansKv.Consensus;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Hosting;
+using OrleansKv.Primitives.Transactions;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Services.Changes.Journals;
+using OrleansKv.Services.Transactions;
 using OrleansKv.Storage.Files;
 using static OrleansKv.Transactions.SteppedTransaction;
 

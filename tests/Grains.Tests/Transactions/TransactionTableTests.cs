@@ -1,4 +1,5 @@
-using OrleansKv.Consensus;
+using OrleansKv.Primitives.Transactions;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Transactions;

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
+using OrleansKv.Services.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Transfer;

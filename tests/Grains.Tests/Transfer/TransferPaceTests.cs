@@ -1,5 +1,7 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Pacing;
+using OrleansKv.Primitives.Pacing;
+using OrleansKv.Services.Transfer;
 
 namespace OrleansKv.Transfer;
 

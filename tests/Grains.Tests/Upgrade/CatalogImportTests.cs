@@ -4,11 +4,18 @@ using OrleansKv.Access;
 using OrleansKv.Catalog;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Catalog;
 using OrleansKv.Deletions;
+using OrleansKv.Primitives.Catalog;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replication;
 using OrleansKv.Ring;
+using OrleansKv.Services.Access;
+using OrleansKv.Services.Replication;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Upgrade;

@@ -1,10 +1,13 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Catalog;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Primitives.Catalog;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Ring;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;
 using OrleansKv.Storage.States;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Upgrade;
 

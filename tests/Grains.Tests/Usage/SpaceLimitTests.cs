@@ -2,14 +2,16 @@ using System.Collections.Concurrent;
 using OrleansKv.Cluster;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
 using OrleansKv.Hosting;
 using OrleansKv.Redis;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Log;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Usage;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using OrleansKv.Primitives.Versioning;
 
 namespace OrleansKv.Versioning;
 

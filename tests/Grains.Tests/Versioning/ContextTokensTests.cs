@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using FsCheck;
 using FsCheck.Fluent;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Versioning;

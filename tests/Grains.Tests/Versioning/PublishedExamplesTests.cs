@@ -1,3 +1,5 @@
+using OrleansKv.Primitives.Versioning;
+
 namespace OrleansKv.Versioning;
 
 /// <summary>The cases by which the literature tells dotted version vectors from what came before.</summary>

@@ -1,4 +1,6 @@
 using System.Text;
+using OrleansKv.Primitives.Versioning;
+using OrleansKv.Replicas;
 
 namespace OrleansKv.Versioning;
 
@@ -42,7 +44,7 @@ internal sealed class TestReplica
     public CausalContext Put(string value, ulong key)
     {
         var (dot, reply) = Write(Content(value), CausalContext.Empty);
-        Set = WriteReceipts.Add(Set, new Replicas.WriteId(key, Content(value).Checksum), dot, default, _policy);
+        Set = WriteReceipts.Add(Set, new WriteId(key, Content(value).Checksum), dot, default, _policy);
         return reply;
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Numerics;
 using System.Text;
+using OrleansKv.Primitives.Versioning;
 
 namespace OrleansKv.Versioning;
 

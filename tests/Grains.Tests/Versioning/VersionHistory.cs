@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using OrleansKv.Primitives.Versioning;
 
 namespace OrleansKv.Versioning;
 

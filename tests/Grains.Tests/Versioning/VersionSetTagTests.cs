@@ -1,3 +1,5 @@
+using OrleansKv.Primitives.Versioning;
+
 namespace OrleansKv.Versioning;
 
 public sealed class VersionSetTagTests

@@ -1,5 +1,5 @@
 using OrleansKv.AntiEntropy;
-using OrleansKv.Backup;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
 

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using OrleansKv.Infra.Settings;
 using OrleansKv.Infra.Yaml;
-using OrleansKv.Silo.Serve;
+using OrleansKv.Node.Serve;
 
 namespace OrleansKv.Infra.Compose;
 

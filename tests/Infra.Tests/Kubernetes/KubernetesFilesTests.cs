@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using OrleansKv.Infra.Settings;
 using OrleansKv.Infra.Yaml;
+using OrleansKv.Node.Serve;
 using OrleansKv.Silo;
-using OrleansKv.Silo.Serve;
 
 namespace OrleansKv.Infra.Kubernetes;
 

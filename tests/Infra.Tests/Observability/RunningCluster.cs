@@ -4,8 +4,9 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Clustering;
+using OrleansKv.Commands.Up;
 using OrleansKv.Infra.Reference;
-using OrleansKv.Silo.Up;
+using OrleansKv.Node.Stores;
 
 namespace OrleansKv.Infra.Observability;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Reflection;
 using System.Text.RegularExpressions;
+using OrleansKv.Client;
 
 namespace OrleansKv.Infra.Reference;
 
@@ -60,7 +61,7 @@ public sealed class SettingCommentTests
     private static bool Refuses(PropertyInfo property, object? value)
     {
         var options = Setting.OwnerOf(property);
-        if (options is not Client.KvClientOptions) options.GetType().GetProperty("ConnectionString")?.SetValue(options, "Host=localhost");
+        if (options is not KvClientOptions) options.GetType().GetProperty("ConnectionString")?.SetValue(options, "Host=localhost");
         property.SetValue(options, value);
         var error = Record.Exception(() => ValidateOf(property)!.Invoke(options, null))?.InnerException;
         return error is not null && Regex.IsMatch(error.Message, $@"^\S*\b{property.Name}\b|'{property.Name}'");

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using OrleansKv.Client.Api.Hosting;
-using OrleansKv.Silo.Serve;
+using OrleansKv.Node.Serve;
 
 namespace OrleansKv.Infra.Settings;
 

@@ -5,11 +5,11 @@ using Microsoft.Extensions.Logging;
 using OrleansKv.Access;
 using OrleansKv.Client;
 using OrleansKv.Client.Api.Fakes;
+using OrleansKv.Commands.Data;
 using OrleansKv.Infra.Compose;
 using OrleansKv.Infra.Kubernetes;
 using OrleansKv.Infra.Yaml;
 using OrleansKv.Silo;
-using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Export;
 using OrleansKv.Storage.Postgres;
 

@@ -1,4 +1,5 @@
 using OrleansKv.Client.Fixtures;
+using OrleansKv.Coordination;
 
 namespace OrleansKv.Client.Changes;
 
@@ -11,9 +12,9 @@ public sealed class WatchTests(ClientCluster cluster) : IClassFixture<ClientClus
     public void Dispose() => _patience.Dispose();
 
     [Theory]
-    [InlineData(Way.Http, Coordination.Consistency.Eventual)]
-    [InlineData(Way.Orleans, Coordination.Consistency.Linearizable)]
-    public async Task A_watcher_of_a_dropped_bucket_is_told_that_it_is_gone(Way way, Coordination.Consistency consistency)
+    [InlineData(Way.Http, Consistency.Eventual)]
+    [InlineData(Way.Orleans, Consistency.Linearizable)]
+    public async Task A_watcher_of_a_dropped_bucket_is_told_that_it_is_gone(Way way, Consistency consistency)
     {
         await using var client = cluster.Client(way);
         Assert.Contains("Switch it on", (await RefusalAsync(client, new())).Message);

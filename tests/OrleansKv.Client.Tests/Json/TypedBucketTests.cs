@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using OrleansKv.Client.Fixtures;
-using OrleansKv.Client.Values;
+using OrleansKv.Client.Json.Values;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using OrleansKv.Client.Values;
+using OrleansKv.Client.Json.Values;
 
 namespace OrleansKv.Client.Json;
 

@@ -1,6 +1,7 @@
 using System.Reflection;
 using OrleansKv.Client.Fixtures;
 using OrleansKv.Coordination;
+using OrleansKv.Replicas;
 
 namespace OrleansKv.Client.Linearizable;
 
@@ -35,7 +36,7 @@ public sealed partial class LinearizableTests
         });
         Assert.Equal<long>([3, 14, 0, 7, 14], seen);
         Assert.Equal("3 14 0 7", await ReadAllAsync(4));
-        var stored = await client.TransactAsync(tx => tx.GetManyAsync([.. Keys(6).Select(key => new Replicas.ObjectKey(Bucket, key))]));
+        var stored = await client.TransactAsync(tx => tx.GetManyAsync([.. Keys(6).Select(key => new ObjectKey(Bucket, key))]));
         Assert.Equal((null, null, 0, "a/b"), (stored[2], stored[3]!.ExpiresAt, stored[5]!.Bytes.Length, stored[5]!.ContentType));
         Assert.All([0, 1, 5], i => Assert.InRange((stored[i]!.ExpiresAt - DateTimeOffset.UtcNow)!.Value, hour / 2, hour * 2));
     }
@@ -252,7 +253,7 @@ public sealed partial class LinearizableTests
         void Put(KvTransaction tx, string key) => tx.Put(Bucket, key, new byte[key == Key(4) ? 1 : 1 << 20]);
         await FailsAsync(KvCodes.ValueTooLarge, FailureOutcome.NotDone, WriteAsync(client, 5, Put));
         await WriteAsync(client, 4, Put);
-        var read = await client.TransactAsync(tx => tx.GetManyAsync(Keys(4).Select(static key => new Replicas.ObjectKey(Bucket, key))));
+        var read = await client.TransactAsync(tx => tx.GetManyAsync(Keys(4).Select(static key => new ObjectKey(Bucket, key))));
         Assert.Equal(4 << 20, read.Sum(static value => value!.Bytes.Length));
     }
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using OrleansKv.Client.Fixtures;
 using OrleansKv.Client.Transport;
-using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Client.Routing;
 

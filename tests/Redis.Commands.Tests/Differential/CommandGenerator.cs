@@ -1,4 +1,5 @@
 using System.Text;
+using OrleansKv.Redis.Commands.Table;
 
 namespace OrleansKv.Redis.Differential;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Numerics;
 using System.Text.Json;
+using OrleansKv.Redis.Commands.Table;
 
 namespace OrleansKv.Redis.Differential;
 

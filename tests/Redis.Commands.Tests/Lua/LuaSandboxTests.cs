@@ -1,3 +1,7 @@
+using OrleansKv.Redis.Commands.Lua;
+using OrleansKv.Redis.Commands.Lua.Compiler;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Values;
 using static OrleansKv.Redis.Lua.TestScript;
 
 namespace OrleansKv.Redis.Lua;

@@ -1,5 +1,7 @@
 using FsCheck;
 using FsCheck.Fluent;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Values;
 using static OrleansKv.Redis.Lua.TestScript;
 
 namespace OrleansKv.Redis.Lua;

@@ -1,5 +1,9 @@
 using System.Text;
 using OrleansKv.Infra;
+using OrleansKv.Redis.Commands.Lua;
+using OrleansKv.Redis.Commands.Lua.Compiler;
+using OrleansKv.Redis.Commands.Lua.Runtime;
+using OrleansKv.Redis.Commands.Lua.Values;
 
 namespace OrleansKv.Redis.Lua;
 

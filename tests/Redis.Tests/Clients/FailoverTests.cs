@@ -1,4 +1,5 @@
 using System.Net;
+using OrleansKv.Redis.Commands.Values;
 using StackExchange.Redis;
 
 namespace OrleansKv.Redis.Clients;

@@ -1,5 +1,6 @@
 using System.Threading.RateLimiting;
 using Medallion.Threading.Redis;
+using OrleansKv.Redis.Commands.Values;
 using RedisRateLimiting;
 using RedLockNet.SERedis;
 using RedLockNet.SERedis.Configuration;

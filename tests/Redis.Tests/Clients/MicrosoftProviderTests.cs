@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.OutputCaching;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
+using OrleansKv.Redis.Commands.Values;
 using StackExchange.Redis;
 
 namespace OrleansKv.Redis.Clients;

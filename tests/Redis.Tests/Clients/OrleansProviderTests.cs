@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
 using Orleans.GrainDirectory;
 using Orleans.Storage;
+using OrleansKv.Redis.Commands.Values;
 using StackExchange.Redis;
 
 namespace OrleansKv.Redis.Clients;

@@ -1,3 +1,4 @@
+using OrleansKv.Redis.Commands.Values;
 using StackExchange.Redis;
 
 namespace OrleansKv.Redis.Clients;

@@ -1,3 +1,6 @@
+using OrleansKv.Redis.Commands.Scripts;
+using OrleansKv.Redis.Commands.Table;
+
 namespace OrleansKv.Redis.Differential;
 
 /// <summary>What a connection sends: commands on keys, transactions, and commands on the database, on channels and on itself.</summary>

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
+using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Redis.Differential;
 using OrleansKv.Silo;
-using OrleansKv.Silo.Data.Screen;
 
 namespace OrleansKv.Redis.Import;
 

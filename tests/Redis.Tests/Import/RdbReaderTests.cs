@@ -1,8 +1,9 @@
 using System.IO.Compression;
 using System.Text;
+using OrleansKv.Commands.Data.FromRedis.Rdb;
 using OrleansKv.Infra;
-using OrleansKv.Silo.Data.FromRedis.Rdb;
-using Refusal = OrleansKv.Silo.Data.CommandException;
+using OrleansKv.Redis.Commands.Values;
+using Refusal = OrleansKv.Commands.Data.CommandException;
 
 namespace OrleansKv.Redis.Import;
 

@@ -1,4 +1,4 @@
-using OrleansKv.Silo.Data.FromRedis;
+using OrleansKv.Commands.Data.FromRedis;
 using static OrleansKv.Redis.Import.ImportTarget;
 
 namespace OrleansKv.Redis.Import;

@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using OrleansKv.Infra;
+using OrleansKv.Redis.Listener;
 using static OrleansKv.Redis.Import.ImportTarget;
 
 namespace OrleansKv.Redis.Import;

@@ -1,6 +1,7 @@
 using System.Text;
 using FsCheck;
 using FsCheck.Fluent;
+using OrleansKv.Redis.Listener.Keyspace;
 
 namespace OrleansKv.Redis.Keyspace;
 

@@ -1,4 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using OrleansKv.Redis.Commands.Text;
+using OrleansKv.Redis.Listener.Pipelines;
+using OrleansKv.Redis.Listener.Server;
 
 namespace OrleansKv.Redis.Keyspace;
 

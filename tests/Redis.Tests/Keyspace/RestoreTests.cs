@@ -1,5 +1,6 @@
 using System.Net.Http.Json;
-using OrleansKv.Silo.Up;
+using OrleansKv.Node.Stores;
+using OrleansKv.Redis.Commands.Values;
 
 namespace OrleansKv.Redis.Keyspace;
 

@@ -1,4 +1,6 @@
 using OrleansKv.Access;
+using OrleansKv.Audit;
+using OrleansKv.Redis.Commands.Table;
 
 namespace OrleansKv.Redis;
 
@@ -145,7 +147,7 @@ public sealed class AccessTests(AccessTests.Secured secured) : IClassFixture<Acc
         var (id, grains) = (AccessKeyText.IdOf(text), _cluster.Up.Cluster.EntryFrom(0)!.Grains);
         using var client = await ConnectAsync(text);
         Assert.Matches(@"^\+OK; -ERR syntax.*; \+OK$", await client.RunAsync("SELECT 5; FLUSHDB NOW; FLUSHDB"));
-        var entry = Assert.Single((await grains.GetGrain<Audit.IAuditGrain>(0).GetAuditAsync(500)).Entries, each => each.AccessKey == id);
+        var entry = Assert.Single((await grains.GetGrain<IAuditGrain>(0).GetAuditAsync(500)).Entries, each => each.AccessKey == id);
         Assert.Equal(("127.0.0.1", "FLUSHDB: delete all keys of the bucket 'redis-5'"), (entry.Address, entry.Action));
 
         await grains.GetGrain<IKeyLimitsGrain>(0).SetLimitsAsync(id, new(1));

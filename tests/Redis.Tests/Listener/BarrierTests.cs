@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
+using OrleansKv.Redis.Listener;
 
 namespace OrleansKv.Redis;
 

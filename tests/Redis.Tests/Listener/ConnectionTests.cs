@@ -1,4 +1,7 @@
 using System.Net.Sockets;
+using OrleansKv.Redis.Commands.Table;
+using OrleansKv.Redis.Commands.Values;
+using OrleansKv.Redis.Listener.Connections;
 
 namespace OrleansKv.Redis;
 

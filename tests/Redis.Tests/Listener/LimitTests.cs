@@ -1,3 +1,5 @@
+using OrleansKv.Redis.Listener;
+
 namespace OrleansKv.Redis;
 
 public sealed class LimitTests

@@ -1,4 +1,8 @@
 using OrleansKv.Coordination;
+using OrleansKv.Redis.Commands.Scripts;
+using OrleansKv.Redis.Commands.Values;
+using OrleansKv.Redis.Listener.Pipelines;
+using OrleansKv.Redis.Listener.Scripts;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Redis;

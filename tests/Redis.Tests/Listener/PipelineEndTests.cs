@@ -1,3 +1,6 @@
+using OrleansKv.Redis.Listener;
+using OrleansKv.Redis.Listener.Pipelines;
+
 namespace OrleansKv.Redis;
 
 public sealed class PipelineEndTests

@@ -1,6 +1,11 @@
 using System.IO.Pipelines;
 using System.Text;
 using System.Threading.Channels;
+using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Commands.Table;
+using OrleansKv.Redis.Listener;
+using OrleansKv.Redis.Listener.Pipelines;
+using OrleansKv.Redis.Listener.Scripts;
 
 namespace OrleansKv.Redis;
 

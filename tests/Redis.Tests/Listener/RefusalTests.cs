@@ -1,6 +1,8 @@
 using System.Net.Http.Json;
 using System.Text;
 using Microsoft.Extensions.Logging;
+using OrleansKv.Redis.Commands.Table;
+using OrleansKv.Redis.Listener.Server;
 using OrleansKv.Silo.Data;
 
 namespace OrleansKv.Redis;

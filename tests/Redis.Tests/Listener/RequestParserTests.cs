@@ -1,4 +1,5 @@
 using System.Text;
+using OrleansKv.Redis.Listener.Protocol;
 
 namespace OrleansKv.Redis;
 

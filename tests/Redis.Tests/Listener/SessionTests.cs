@@ -5,8 +5,16 @@ using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
+using OrleansKv.Admission.Load;
+using OrleansKv.Admission.Memory;
 using OrleansKv.Coordination;
-using OrleansKv.Traffic;
+using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Commands.Table;
+using OrleansKv.Redis.Listener;
+using OrleansKv.Redis.Listener.Connections;
+using OrleansKv.Redis.Listener.Keyspace;
+using OrleansKv.Redis.Listener.Pipelines;
 
 namespace OrleansKv.Redis;
 

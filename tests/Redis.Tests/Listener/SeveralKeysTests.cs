@@ -1,3 +1,5 @@
+using OrleansKv.Redis.Commands.Values;
+
 namespace OrleansKv.Redis;
 
 // An @ stands for the test's own prefix. Scripts have tabs for spaces, because RunAsync splits at those.

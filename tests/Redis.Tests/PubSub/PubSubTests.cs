@@ -1,3 +1,5 @@
+using OrleansKv.Redis.Commands.Values;
+
 namespace OrleansKv.Redis.PubSub;
 
 [Collection(RedisCluster.Name)]

@@ -1,4 +1,6 @@
 using System.Text;
+using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Listener.PubSub;
 
 namespace OrleansKv.Redis.PubSub;
 

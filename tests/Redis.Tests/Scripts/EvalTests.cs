@@ -1,6 +1,10 @@
 using System.Net.Http.Json;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
+using OrleansKv.Primitives.Replication;
+using OrleansKv.Redis.Commands.Scripts;
+using OrleansKv.Redis.Commands.Values;
+using OrleansKv.Redis.Listener;
 using OrleansKv.Replication;
 
 namespace OrleansKv.Redis;

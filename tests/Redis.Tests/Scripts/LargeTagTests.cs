@@ -1,3 +1,5 @@
+using OrleansKv.Redis.Commands.Values;
+
 namespace OrleansKv.Redis;
 
 /// <summary>Scripts that delete all keys which a set names.</summary>

@@ -1,5 +1,7 @@
 using System.Text;
 using OrleansKv.Coordination;
+using OrleansKv.Redis.Commands.Scripts;
+using OrleansKv.Redis.Listener.Scripts;
 
 namespace OrleansKv.Redis;
 

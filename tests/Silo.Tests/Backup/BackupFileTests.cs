@@ -1,5 +1,6 @@
 using OrleansKv.Catalog;
-using OrleansKv.Silo.Data;
+using OrleansKv.Commands.Backup;
+using OrleansKv.Commands.Data;
 
 namespace OrleansKv.Silo.Backup;
 

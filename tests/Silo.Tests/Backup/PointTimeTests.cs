@@ -1,5 +1,6 @@
 using System.Globalization;
-using OrleansKv.Silo.Data;
+using OrleansKv.Commands.Backup.Repositories;
+using OrleansKv.Commands.Data;
 
 namespace OrleansKv.Silo.Backup;
 

@@ -4,12 +4,14 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using OrleansKv.Backup;
+using OrleansKv.Commands.Up;
 using OrleansKv.DataTypes;
+using OrleansKv.Node.Stores;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Redis;
+using OrleansKv.Services.Backup;
 using OrleansKv.Silo.Linearizable;
 using OrleansKv.Silo.Up;
-using OrleansKv.Versioning;
 using static OrleansKv.Silo.Backup.ReplaceTests;
 using static OrleansKv.Silo.Backup.RestoreCluster;
 

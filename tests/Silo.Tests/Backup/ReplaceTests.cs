@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
 using System.Text;
+using OrleansKv.Commands.Up;
 using OrleansKv.Silo.Linearizable;
-using OrleansKv.Silo.Up;
 using static OrleansKv.Silo.Backup.RestoreCluster;
 
 namespace OrleansKv.Silo.Backup;

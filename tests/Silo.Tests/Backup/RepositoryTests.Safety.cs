@@ -1,4 +1,6 @@
-using OrleansKv.Silo.Data;
+using OrleansKv.Commands.Backup;
+using OrleansKv.Commands.Backup.Repositories;
+using OrleansKv.Commands.Data;
 using static OrleansKv.Silo.Backup.RestoreCluster;
 
 namespace OrleansKv.Silo.Backup;

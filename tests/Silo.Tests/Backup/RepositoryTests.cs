@@ -1,5 +1,9 @@
 using System.Text.RegularExpressions;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Backup;
+using OrleansKv.Commands.Backup.Repositories;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 using OrleansKv.Silo.Linearizable;
 using OrleansKv.Silo.Up;
 using OrleansKv.Storage.Postgres;

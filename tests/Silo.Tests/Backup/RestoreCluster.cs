@@ -1,5 +1,6 @@
 using System.Text;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
+using OrleansKv.Commands.Up;
 using OrleansKv.Silo.Linearizable;
 using OrleansKv.Silo.Up;
 

@@ -1,6 +1,8 @@
 using System.IO.Pipelines;
+using OrleansKv.Commands.Backup;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 using OrleansKv.Silo.Linearizable;
-using OrleansKv.Silo.Up;
 using static OrleansKv.Silo.Backup.RestoreCluster;
 
 namespace OrleansKv.Silo.Backup;

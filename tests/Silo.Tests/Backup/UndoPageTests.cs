@@ -1,5 +1,7 @@
 using System.Text.RegularExpressions;
+using OrleansKv.Commands.Up;
 using OrleansKv.Infra;
+using OrleansKv.Node.Stores;
 using OrleansKv.Silo.Linearizable;
 using OrleansKv.Silo.Up;
 

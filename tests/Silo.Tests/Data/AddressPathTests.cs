@@ -3,8 +3,9 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
-using OrleansKv.Silo.Backup;
-using OrleansKv.Silo.Plans;
+using OrleansKv.Commands.Backup;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Plans;
 
 namespace OrleansKv.Silo.Data;
 

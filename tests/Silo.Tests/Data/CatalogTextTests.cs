@@ -1,6 +1,6 @@
 using System.Text.Json;
 using OrleansKv.Client.Api.Cluster;
-using OrleansKv.Silo.Data.Status;
+using OrleansKv.Commands.Data.Status;
 
 namespace OrleansKv.Silo.Data;
 

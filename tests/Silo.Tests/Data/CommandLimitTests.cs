@@ -3,7 +3,8 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
-using OrleansKv.Silo.Backup;
+using OrleansKv.Commands.Backup;
+using OrleansKv.Commands.Data;
 
 namespace OrleansKv.Silo.Data;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
 
 namespace OrleansKv.Silo.Data;
 

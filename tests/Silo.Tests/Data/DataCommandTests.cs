@@ -1,5 +1,7 @@
 using System.Text;
 using System.Text.Json;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Data;

@@ -1,5 +1,6 @@
 using System.Text;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 using OrleansKv.Storage.Postgres;
 
 namespace OrleansKv.Silo.Data;

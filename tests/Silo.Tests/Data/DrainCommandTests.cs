@@ -1,7 +1,9 @@
 using System.Text.Json.Nodes;
 using OrleansKv.Client.Api.Cluster;
-using OrleansKv.Silo.Data.Status;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Status;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 using OrleansKv.Tool;
 
 namespace OrleansKv.Silo.Data;

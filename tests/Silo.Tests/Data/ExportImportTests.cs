@@ -1,8 +1,10 @@
 using System.Text;
 using System.Text.Json;
 using OrleansKv.Client;
+using OrleansKv.Commands.Data.Files;
+using OrleansKv.Commands.Up;
 using OrleansKv.DataTypes;
-using OrleansKv.Silo.Up;
+using OrleansKv.Node.Stores;
 
 namespace OrleansKv.Silo.Data;
 
@@ -199,7 +201,7 @@ public sealed class ExportImportTests(ExportImportTests.Clusters clusters) : ICl
         else if (key != "a") bytes = Encoding.UTF8.GetBytes(Any(random, Entries.Texts));
         return client.PutAsync(bucket, key, bytes, new KvPutOptions
         {
-            ContentType = Any(random, null, "text/plain;a=\"b\"", "=x;-1", DataText.OperationMediaType, Files.Entry.PropertiesType),
+            ContentType = Any(random, null, "text/plain;a=\"b\"", "=x;-1", DataText.OperationMediaType, Entry.PropertiesType),
             Ttl = Any<TimeSpan?>(random, null, TimeSpan.Zero, TimeSpan.FromDays(12), TimeSpan.FromDays(36_500)),
         });
     }

@@ -1,7 +1,7 @@
 using System.Text;
 using FsCheck;
 using FsCheck.Fluent;
-using OrleansKv.Silo.Data.Files;
+using OrleansKv.Commands.Data.Files;
 
 namespace OrleansKv.Silo.Data;
 

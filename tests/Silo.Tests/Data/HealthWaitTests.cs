@@ -1,5 +1,7 @@
-using OrleansKv.Silo.Data.Status;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Status;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 using OrleansKv.Transfer;
 
 namespace OrleansKv.Silo.Data;

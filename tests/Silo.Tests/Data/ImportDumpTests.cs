@@ -1,6 +1,7 @@
 using System.Text;
-using OrleansKv.Silo.Data.Files;
-using OrleansKv.Silo.Data.Import;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Files;
+using OrleansKv.Commands.Data.Import;
 
 namespace OrleansKv.Silo.Data;
 

@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.Text;
-using OrleansKv.Silo.Data.Files;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Files;
 
 namespace OrleansKv.Silo.Data;
 

@@ -1,4 +1,5 @@
 using System.Text;
+using OrleansKv.Commands.Data;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Silo.Data;

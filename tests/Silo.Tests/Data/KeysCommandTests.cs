@@ -1,3 +1,5 @@
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Data;

@@ -2,8 +2,9 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Storage;
 using OrleansKv.Client;
-using OrleansKv.Silo.Data.Buckets;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Buckets;
+using OrleansKv.Commands.Data.Screen;
 
 namespace OrleansKv.Silo.Data;
 

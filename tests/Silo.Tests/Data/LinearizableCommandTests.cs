@@ -1,7 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Processes;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 
 namespace OrleansKv.Silo.Data;
 

@@ -1,6 +1,9 @@
 using System.Net;
 using System.Text.Json;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Up;
 using OrleansKv.Hosting;
+using OrleansKv.Node.Stores;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Data;

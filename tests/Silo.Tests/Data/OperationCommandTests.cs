@@ -1,6 +1,7 @@
+using OrleansKv.Commands.Data.Import;
+using OrleansKv.Commands.Up;
 using OrleansKv.DataTypes;
-using OrleansKv.Silo.Data.Import;
-using OrleansKv.Silo.Up;
+using OrleansKv.Node.Stores;
 
 namespace OrleansKv.Silo.Data;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using OrleansKv.Silo.Data.Status;
+using OrleansKv.Commands.Data.Status;
 
 namespace OrleansKv.Silo.Data;
 

@@ -1,5 +1,5 @@
-using OrleansKv.Silo.Backup;
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Backup;
+using OrleansKv.Commands.Data.Screen;
 
 namespace OrleansKv.Silo.Data;
 

@@ -1,4 +1,4 @@
-using OrleansKv.Silo.Data.Import;
+using OrleansKv.Commands.Data.Import;
 
 namespace OrleansKv.Silo.Data;
 

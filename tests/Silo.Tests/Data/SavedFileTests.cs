@@ -1,5 +1,6 @@
 using System.Text;
-using OrleansKv.Silo.Data.Files;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Files;
 
 namespace OrleansKv.Silo.Data;
 

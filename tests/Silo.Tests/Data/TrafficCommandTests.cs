@@ -1,4 +1,5 @@
 using System.Net;
+using OrleansKv.Commands.Up;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Data;

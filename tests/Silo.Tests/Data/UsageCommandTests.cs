@@ -1,6 +1,8 @@
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Buckets;
+using OrleansKv.Commands.Up;
 using OrleansKv.Coordination;
-using OrleansKv.Silo.Data.Buckets;
-using OrleansKv.Silo.Up;
+using OrleansKv.Node.Stores;
 
 namespace OrleansKv.Silo.Data;
 

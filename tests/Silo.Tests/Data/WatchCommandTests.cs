@@ -1,5 +1,6 @@
 using System.Text.Json;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 
 namespace OrleansKv.Silo.Data;
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
+using OrleansKv.Commands.Plans;
 using OrleansKv.Ring;
-using OrleansKv.Silo.Plans;
+using OrleansKv.Tool.Drill;
 
 namespace OrleansKv.Drill;
 

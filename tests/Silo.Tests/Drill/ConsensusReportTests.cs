@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
-using OrleansKv.Drill.Linearizability;
+using OrleansKv.Tool.Drill.Consensus;
+using OrleansKv.Tool.Drill.Linearizability;
 
 namespace OrleansKv.Drill;
 

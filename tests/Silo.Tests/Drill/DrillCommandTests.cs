@@ -1,6 +1,8 @@
 using System.CommandLine;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Up;
 using OrleansKv.Silo;
+using OrleansKv.Silo.Up;
+using OrleansKv.Tool.Drill;
 
 namespace OrleansKv.Drill;
 

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using OrleansKv.Tool.Drill;
 
 namespace OrleansKv.Drill;
 

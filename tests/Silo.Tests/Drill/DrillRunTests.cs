@@ -1,3 +1,5 @@
+using OrleansKv.Tool.Drill;
+
 namespace OrleansKv.Drill;
 
 /// <summary>Whole drills against a front door that has what a cluster must not have.</summary>

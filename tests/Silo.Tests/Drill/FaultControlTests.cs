@@ -2,7 +2,10 @@ using System.Diagnostics;
 using System.Net;
 using System.Text.Json;
 using OrleansKv.Client.Api.Coordinators;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 using OrleansKv.Silo.Up;
+using OrleansKv.Tool.Drill;
 
 namespace OrleansKv.Drill;
 

@@ -1,4 +1,4 @@
-using OrleansKv.Drill.Linearizability;
+using OrleansKv.Tool.Drill.Linearizability;
 
 namespace OrleansKv.Drill;
 

@@ -1,3 +1,5 @@
+using OrleansKv.Tool.Drill;
+
 namespace OrleansKv.Drill;
 
 public sealed class KeyHistoryTests

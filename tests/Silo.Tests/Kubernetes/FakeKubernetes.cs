@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Json;
+using OrleansKv.Commands.Kubernetes;
 
 namespace OrleansKv.Silo.Kubernetes;
 

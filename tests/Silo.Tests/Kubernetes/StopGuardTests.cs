@@ -1,9 +1,11 @@
 using System.Net;
 using System.Net.Http.Json;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Status;
-using OrleansKv.Silo.Plans;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Status;
+using OrleansKv.Commands.Kubernetes;
+using OrleansKv.Commands.Plans;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 
 namespace OrleansKv.Silo.Kubernetes;
 

@@ -1,4 +1,6 @@
 using System.Text;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Up;
 using OrleansKv.Storage.Postgres;

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json.Nodes;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Up;
 
 namespace OrleansKv.Silo.Linearizable;
 

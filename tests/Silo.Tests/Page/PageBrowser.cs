@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using OrleansKv.Commands.Up;
 using OrleansKv.Silo.Up;
 using PuppeteerSharp;
 

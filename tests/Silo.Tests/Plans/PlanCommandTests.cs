@@ -1,5 +1,7 @@
 using System.Globalization;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Plans;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 
 namespace OrleansKv.Silo.Plans;
 

@@ -1,7 +1,8 @@
 using System.Net;
 using System.Net.Http.Json;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Status;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Status;
+using OrleansKv.Commands.Plans;
 
 namespace OrleansKv.Silo.Plans;
 

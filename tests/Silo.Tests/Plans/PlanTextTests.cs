@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using OrleansKv.Commands.Plans;
+using OrleansKv.Coordination;
 using OrleansKv.Ring;
 
 namespace OrleansKv.Silo.Plans;
@@ -32,7 +34,7 @@ public sealed class PlanTextTests
     public async Task A_plan_names_the_buckets_with_fewer_copies(int count, string end)
     {
         var output = new StringWriter { NewLine = "\n" };
-        var buckets = Enumerable.Range(1, count).Select(static i => new Coordination.BucketCopies($"b{i}", 2));
+        var buckets = Enumerable.Range(1, count).Select(static i => new BucketCopies($"b{i}", 2));
         await PlanText.WriteAsync(Plan with { FewerCopies = [.. buckets] }, output);
         Assert.Contains(end, output.ToString());
     }

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
-using OrleansKv.Ring;
-using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Data.Status;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Data.Status;
+using OrleansKv.Commands.Plans;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Silo.Plans;
 

@@ -5,6 +5,8 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 using OrleansKv.Redis;
 using OrleansKv.Silo.Backup;
 using OrleansKv.Silo.Up;

@@ -1,5 +1,8 @@
 using System.Text.Json;
+using OrleansKv.Commands.Data;
+using OrleansKv.Commands.Up;
 using OrleansKv.Hosting;
+using OrleansKv.Node.Stores;
 using OrleansKv.Replication;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Up;

@@ -1,5 +1,5 @@
+using OrleansKv.Commands.Up;
 using OrleansKv.Silo.Export;
-using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Security;
 

@@ -5,6 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Client;
+using OrleansKv.Commands.Up;
 using OrleansKv.Security;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Export;

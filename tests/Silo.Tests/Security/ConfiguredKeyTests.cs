@@ -1,5 +1,6 @@
 using OrleansKv.Access;
 using OrleansKv.Membership;
+using OrleansKv.Services.Access;
 
 namespace OrleansKv.Silo.Security;
 

@@ -1,9 +1,10 @@
 using System.Net;
-using OrleansKv.Access;
 using OrleansKv.Audit;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
+using OrleansKv.Primitives.Catalog;
 using OrleansKv.Replicas;
+using OrleansKv.Services.Access;
 using OrleansKv.Silo.Seeds;
 
 namespace OrleansKv.Silo.Security;

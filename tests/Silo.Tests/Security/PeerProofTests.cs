@@ -4,8 +4,10 @@ using OrleansKv.Catalog;
 using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
+using OrleansKv.Node.Seeds;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Services.Access;
 using OrleansKv.Silo.Seeds;
 
 namespace OrleansKv.Silo.Security;

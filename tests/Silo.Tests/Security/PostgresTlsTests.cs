@@ -1,7 +1,8 @@
 using Npgsql;
 using OrleansKv.Client;
 using OrleansKv.Client.Api.Clustering;
-using OrleansKv.Silo.Up;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 using OrleansKv.Storage.Postgres;
 
 namespace OrleansKv.Silo.Security;

@@ -1,4 +1,5 @@
 using OrleansKv.Client;
+using OrleansKv.Commands.Data;
 using OrleansKv.Replication;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Export;

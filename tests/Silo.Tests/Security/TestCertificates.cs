@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using OrleansKv.Silo.Certificates;
+using OrleansKv.Commands.Certificates;
 
 namespace OrleansKv.Silo.Security;
 

@@ -1,6 +1,8 @@
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Seeds;
 using OrleansKv.Ring;
 using OrleansKv.Seeds;
-using OrleansKv.Silo.Up;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Silo.Seeds;
 

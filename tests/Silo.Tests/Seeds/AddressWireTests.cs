@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
+using OrleansKv.Node.Seeds;
 using OrleansKv.Seeds;
 
 namespace OrleansKv.Silo.Seeds;

@@ -1,8 +1,10 @@
 using System.Net;
 using OrleansKv.Catalog;
-using OrleansKv.Identity;
-using OrleansKv.Membership;
+using OrleansKv.Node.Seeds;
+using OrleansKv.Primitives.Catalog;
 using OrleansKv.Seeds;
+using OrleansKv.Topology.Identity;
+using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Silo.Seeds;
 

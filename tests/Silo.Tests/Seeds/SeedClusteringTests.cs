@@ -7,12 +7,13 @@ using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Messaging;
 using OrleansKv.Catalog;
-using OrleansKv.Identity;
-using OrleansKv.Membership;
+using OrleansKv.Node.Seeds;
 using OrleansKv.Ring;
 using OrleansKv.Seeds;
 using OrleansKv.Silo.Export;
 using OrleansKv.Silo.Security;
+using OrleansKv.Topology.Identity;
+using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Silo.Seeds;
 

@@ -6,7 +6,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Client.Api.Fakes;
 using OrleansKv.Client.Api.Hosting;
-using OrleansKv.Silo.Serve;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Serve;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Seeds;

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
+using OrleansKv.Node.Seeds;
 using OrleansKv.Seeds;
 
 namespace OrleansKv.Silo.Seeds;

@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using OrleansKv.Node.Seeds;
 
 namespace OrleansKv.Silo.Seeds;
 

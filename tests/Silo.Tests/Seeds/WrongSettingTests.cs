@@ -1,11 +1,17 @@
 using Microsoft.Extensions.Logging;
-using OrleansKv.Catalog;
+using OrleansKv.Commands.Up;
 using OrleansKv.Coordination;
-using OrleansKv.Identity;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Node.Seeds;
+using OrleansKv.Node.Serve;
+using OrleansKv.Primitives.Catalog;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Seeds;
 using OrleansKv.Silo.Released;
+using OrleansKv.Topology.Identity;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Silo.Seeds;
 
@@ -60,7 +66,7 @@ public sealed class WrongSettingTests : IAsyncLifetime
     public async Task A_store_of_an_earlier_release_shows_its_settings_by_its_records(string release)
     {
         await ReleasedDataTests.ExtractAsync(release, _nodes.Directory);
-        var members = Serve.MembersText.Write(Up.UpCluster.Members(5));
+        var members = MembersText.Write(UpCluster.Members(5));
         string[] right = [$"--Kv:Store:Directory={_nodes.Directory}/node-1", $"--Kv:Members={members}"];
         foreach (var slip in new[] { "Kv:Ring:KeyRanges=256", "Kv:Ring:KeyRanges=64", "Kv:Members=node-1", "Kv:Ring:TokensPerWeight=16" })
             Assert.StartsWith($"{slip.Split('=')[0]} is '", await RefusalAsync(0, "node-1", [.. right, $"--{slip}"]));

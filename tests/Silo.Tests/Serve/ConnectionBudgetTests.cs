@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.Extensions.Logging.Abstractions;
-using OrleansKv.Client.Api.Hosting;
+using OrleansKv.Client.Api.Hosting.Connections;
 
 namespace OrleansKv.Silo.Serve;
 

@@ -3,9 +3,11 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
+using OrleansKv.Commands.Up;
 using OrleansKv.Hosting;
-using OrleansKv.Ring;
-using OrleansKv.Silo.Up;
+using OrleansKv.Node.Hosting;
+using OrleansKv.Node.Serve;
+using OrleansKv.Services.Rebalancing;
 
 namespace OrleansKv.Silo.Serve;
 

@@ -1,4 +1,5 @@
 using OrleansKv.Hosting;
+using OrleansKv.Node.Serve;
 
 namespace OrleansKv.Silo.Serve;
 

@@ -4,11 +4,12 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
 using OrleansKv.Access;
-using OrleansKv.Catalog;
+using OrleansKv.Commands.Up;
 using OrleansKv.Hosting;
+using OrleansKv.Node.Serve;
+using OrleansKv.Primitives.Catalog;
 using OrleansKv.Silo.Export;
 using OrleansKv.Silo.Seeds;
-using OrleansKv.Silo.Up;
 using OrleansKv.Storage.States;
 using OrleansKv.Upgrade;
 

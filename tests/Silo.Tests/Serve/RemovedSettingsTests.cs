@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Configuration;
+using OrleansKv.Node.Serve;
 
 namespace OrleansKv.Silo.Serve;
 

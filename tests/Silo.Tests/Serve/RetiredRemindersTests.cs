@@ -1,3 +1,5 @@
+using OrleansKv.Node.Serve;
+
 namespace OrleansKv.Silo.Serve;
 
 public sealed class RetiredRemindersTests

@@ -1,6 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.Configuration;
-using OrleansKv.Silo.Up;
+using OrleansKv.Node.Serve;
+using OrleansKv.Node.Stores;
 using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Silo.Serve;

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using OrleansKv.Client;
 using OrleansKv.Client.Api.Fakes;
 using OrleansKv.Client.Api.Hosting;
+using OrleansKv.Node.Serve;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Serve;

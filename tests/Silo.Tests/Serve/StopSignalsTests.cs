@@ -1,8 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Serve;
+using OrleansKv.Node.Stores;
 using OrleansKv.Silo.Export;
-using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Serve;
 

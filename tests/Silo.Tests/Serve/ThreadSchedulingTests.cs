@@ -1,4 +1,5 @@
 using System.Globalization;
+using OrleansKv.Node.Serve;
 using OrleansKv.Silo.Export;
 
 namespace OrleansKv.Silo.Serve;

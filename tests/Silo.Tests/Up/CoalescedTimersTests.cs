@@ -1,3 +1,5 @@
+using OrleansKv.Commands.Up;
+
 namespace OrleansKv.Silo.Up;
 
 public sealed class CoalescedTimersTests

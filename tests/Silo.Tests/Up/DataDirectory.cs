@@ -1,3 +1,5 @@
+using OrleansKv.Node.Stores;
+
 namespace OrleansKv.Silo.Up;
 
 /// <summary>A directory for nodes' data that goes with the test.</summary>

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
+using OrleansKv.Commands.Processes;
 using OrleansKv.Tool;
 
 namespace OrleansKv.Silo.Up;

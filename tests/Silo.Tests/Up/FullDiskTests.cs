@@ -1,4 +1,5 @@
 using System.Net;
+using OrleansKv.Silo.Data;
 
 namespace OrleansKv.Silo.Up;
 
@@ -45,7 +46,7 @@ public sealed class FullDiskTests
         await RestartAsync();
 
         Task StatusSaysAsync(bool isFull) => node.UntilAsync($"the status says that the disk is full: {isFull}", async () =>
-            await Data.CommandRun.RunAsync($"{node.Http.BaseAddress}", [], isTerminal: false, "status") is { Code: 0 } status
+            await CommandRun.RunAsync($"{node.Http.BaseAddress}", [], isTerminal: false, "status") is { Code: 0 } status
             && status.Text.Contains("trouble: node-1: its disk is full", StringComparison.Ordinal) == isFull);
 
         async Task FillAsync()

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
+using OrleansKv.Commands.Up;
 
 namespace OrleansKv.Silo.Up;
 

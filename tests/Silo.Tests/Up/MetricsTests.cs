@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Net;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Stores;
 
 namespace OrleansKv.Silo.Up;
 

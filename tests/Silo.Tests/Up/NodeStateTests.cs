@@ -1,6 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using OrleansKv.Commands.Up;
 using OrleansKv.Hosting;
+using OrleansKv.Node.Stores;
 using OrleansKv.Ring;
 using OrleansKv.Silo.Released;
 

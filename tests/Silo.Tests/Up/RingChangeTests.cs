@@ -1,7 +1,10 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using OrleansKv.Drill;
+using OrleansKv.Commands.Up;
+using OrleansKv.Node.Serve;
+using OrleansKv.Node.Stores;
+using OrleansKv.Tool.Drill;
 
 namespace OrleansKv.Silo.Up;
 
@@ -132,7 +135,7 @@ public sealed class RingChangeTests : IDisposable
     [InlineData("node-6", "zone-6")]
     [InlineData("10", "zone-10")]
     [InlineData("east", "east")]
-    public void The_zone_of_a_node_follows_from_its_name(string node, string zone) => Assert.Equal(zone, Serve.MembersText.ZoneOf(node));
+    public void The_zone_of_a_node_follows_from_its_name(string node, string zone) => Assert.Equal(zone, MembersText.ZoneOf(node));
 
     private async Task<UpApplication> StartAsync(int nodes, bool hasFaults = false)
     {

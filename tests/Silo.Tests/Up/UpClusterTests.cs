@@ -1,8 +1,10 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using OrleansKv.Commands.Up;
 using OrleansKv.Coordination;
 using OrleansKv.Hosting;
 using OrleansKv.Membership;
+using OrleansKv.Node.Stores;
 
 namespace OrleansKv.Silo.Up;
 

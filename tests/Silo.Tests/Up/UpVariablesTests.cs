@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Configuration;
+using OrleansKv.Commands.Up;
 using OrleansKv.Hosting;
+using OrleansKv.Node.Stores;
 
 namespace OrleansKv.Silo.Up;
 

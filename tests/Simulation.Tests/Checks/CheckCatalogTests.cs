@@ -1,3 +1,5 @@
+using OrleansKv.Coordination;
+
 namespace OrleansKv.Simulation.Checks;
 
 public sealed class CheckCatalogTests
@@ -53,7 +55,7 @@ public sealed class CheckCatalogTests
         builder.DeleteEverywhere(builder.Read(0, 2).Returned);
         builder.Read(0, 1);
         builder.PutEverywhere();
-        builder.Mint(builder.Answer(builder.Put(), Histories.OperationOutcome.Failed, Coordination.KvErrorCode.QuorumNotMet), 1);
+        builder.Mint(builder.Answer(builder.Put(), Histories.OperationOutcome.Failed, KvErrorCode.QuorumNotMet), 1);
         builder.Read(1, 2);
         builder.Merge(1, 0);
         builder.Merge(1, 2);

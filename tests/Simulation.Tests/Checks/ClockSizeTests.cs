@@ -1,3 +1,4 @@
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Versioning;
 

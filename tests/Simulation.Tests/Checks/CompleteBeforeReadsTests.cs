@@ -1,4 +1,5 @@
 using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Checks;
 

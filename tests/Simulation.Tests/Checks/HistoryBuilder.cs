@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
+using OrleansKv.Primitives.Rules;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Runs;

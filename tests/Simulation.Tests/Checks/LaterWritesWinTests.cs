@@ -1,3 +1,4 @@
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Checks;

@@ -1,6 +1,6 @@
 using System.Globalization;
-using OrleansKv.Drill.Linearizability;
 using OrleansKv.Simulation.Transactions;
+using OrleansKv.Tool.Drill.Linearizability;
 
 namespace OrleansKv.Simulation.Checks;
 

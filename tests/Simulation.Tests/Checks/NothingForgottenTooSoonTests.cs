@@ -1,4 +1,5 @@
 using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Checks;

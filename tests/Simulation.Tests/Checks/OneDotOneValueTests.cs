@@ -1,4 +1,5 @@
 using OrleansKv.Replicas;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Checks;
@@ -37,7 +38,7 @@ public sealed class OneDotOneValueTests
         builder.History.Add(put with { Key = other, At = builder.Now });
         Assert.Equal(builder.Now, Assert.Single(builder.Judge<OneDotOneValue>()).At);
 
-        int Range(ObjectKey key) => Ring.KeySpace.RangeOf(key.Bucket, key.Key, range);
+        int Range(ObjectKey key) => KeySpace.RangeOf(key.Bucket, key.Key, range);
     }
 
     [Fact]

@@ -1,6 +1,6 @@
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Runs;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Histories;
 

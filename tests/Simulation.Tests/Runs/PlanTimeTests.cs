@@ -6,6 +6,7 @@ using OrleansKv.Ring;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.World;
 using OrleansKv.Storage.Log;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Tests.Runs;
 

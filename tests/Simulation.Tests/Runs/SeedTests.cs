@@ -1,7 +1,9 @@
 using System.Security.Cryptography;
+using OrleansKv.Hosting;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Reports;
 using OrleansKv.Simulation.Runs;
+using OrleansKv.Storage.Log;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Simulation.Tests.Runs;
@@ -43,8 +45,8 @@ public sealed class SeedTests(FixedSeeds fixedSeeds, ITestOutputHelper output)
 
     [Fact]
     public void Some_fixed_seeds_run_with_the_default_settings() => Assert.Contains(fixedSeeds.Results.Values, static result =>
-        result.Plan is { HasDefaults: true, NodeOptions: var node, Store: var store } && store == new Storage.Log.LogStoreOptions()
-        && node == new Hosting.KvNodeOptions { Members = node.Members, Merges = node.Merges });
+        result.Plan is { HasDefaults: true, NodeOptions: var node, Store: var store } && store == new LogStoreOptions()
+        && node == new KvNodeOptions { Members = node.Members, Merges = node.Merges });
 
     [Fact]
     public void Some_fixed_seeds_have_linearizable_histories() =>

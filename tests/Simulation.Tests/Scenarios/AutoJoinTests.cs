@@ -1,8 +1,9 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
-using OrleansKv.Membership;
+using OrleansKv.Hosting;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.World;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;

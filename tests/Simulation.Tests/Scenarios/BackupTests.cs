@@ -1,13 +1,20 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
 using OrleansKv.Catalog;
-using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Deletions;
+using OrleansKv.Primitives.Deletions;
+using OrleansKv.Primitives.Rules;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Services.Backup;
+using OrleansKv.Services.Transfer;
 using OrleansKv.Simulation.World;
-using OrleansKv.Transfer;
+using OrleansKv.Storage.Log;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;

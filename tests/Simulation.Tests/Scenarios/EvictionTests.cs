@@ -1,4 +1,5 @@
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
 using OrleansKv.Usage;

@@ -1,8 +1,8 @@
 using OrleansKv.Coordination;
-using OrleansKv.Reaping;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Services.Reaping;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;

@@ -1,7 +1,14 @@
 using OrleansKv.Changes;
 using OrleansKv.Coordination;
+using OrleansKv.Primitives.Versioning;
+using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Services.Changes;
 using OrleansKv.Simulation.World.Disk;
+using OrleansKv.Storage;
+using OrleansKv.Storage.Log;
+using OrleansKv.Topology.Ring;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;
 
@@ -36,13 +43,13 @@ public sealed class FeedFaultTests
             node.Kill();
             node.Disk.LosePower(PowerLossMode.EachForItself);
             feed.Restart(0);
-            survivors += node.Service<Storage.INodeStore>().KeysAfterTornWrite().Count();
+            survivors += node.Service<INodeStore>().KeysAfterTornWrite().Count();
             mirror.UnionWith(feed.Drain(limit: 1_000).Where(static key => key[0] != '-'));
         }
         Assert.NotEqual(0, survivors);
         feed.Since = null;
         Assert.Equal(feed.Drain(limit: 1_000), mirror);
-    }, store: new() { Fsync = Storage.Log.FsyncPolicy.Never });
+    }, store: new() { Fsync = FsyncPolicy.Never });
 
     [Fact]
     public Task A_silent_node_delays_one_page_and_its_repairs_are_no_news() => Scenario.RunAsync(3, kv =>
@@ -87,8 +94,8 @@ public sealed class FeedFaultTests
     {
         var feed = new FeedSteps(kv, Scenario.Plain with { Changes = true });
         var range = KeySpace.RangeOf("b", "k", 32);
-        var write = new Replicas.WriteCommand(
-            ("b", "k"), Versioning.ValueChecksum.Create([1], null), Versioning.CausalContext.Empty, default, null, null, 1,
+        var write = new WriteCommand(
+            ("b", "k"), ValueChecksum.Create([1], null), CausalContext.Empty, default, null, null, 1,
             DateTimeOffset.MaxValue);
         kv.Pass(10);
         kv.At(2, node => node.Replica(range).WriteAsync(write));

@@ -3,6 +3,8 @@ using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
 using OrleansKv.Listing;
+using OrleansKv.Services.Changes;
+using OrleansKv.Services.Changes.Journals;
 using OrleansKv.Simulation.Deletions;
 using OrleansKv.Versioning;
 

@@ -3,9 +3,9 @@ using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
 using OrleansKv.Listing;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Deletions;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;

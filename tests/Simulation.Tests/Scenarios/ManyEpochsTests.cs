@@ -1,8 +1,8 @@
 using OrleansKv.Coordination;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Storage;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;
 

@@ -1,9 +1,11 @@
-using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination.Catalog;
 using OrleansKv.Membership;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.World.Disk;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Log;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;
 

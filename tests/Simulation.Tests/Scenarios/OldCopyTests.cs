@@ -1,11 +1,14 @@
-using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
 using OrleansKv.Membership;
+using OrleansKv.Primitives.Deletions;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Reaping;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.World.Disk;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;

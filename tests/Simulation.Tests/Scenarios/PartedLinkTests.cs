@@ -2,6 +2,7 @@ using OrleansKv.Backup;
 using OrleansKv.Coordination;
 using OrleansKv.Deletions;
 using OrleansKv.Replication;
+using OrleansKv.Services.Replication;
 using OrleansKv.Simulation.Deletions;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;

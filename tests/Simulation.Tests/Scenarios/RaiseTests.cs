@@ -1,9 +1,14 @@
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Writes;
 using OrleansKv.Deletions;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.Deletions;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Transactions;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;
 
@@ -92,7 +97,7 @@ public sealed class RaiseTests
 
         var outcome = kv.At(0, node => new ValueTask<WriteOutcome>(node.Service<QuorumWriter>().WriteAsync(
             stale with { KindVersion = node.Service<Peers>().Catalog.KindVersionFor("b", 1) },
-            new(Versioning.ValueChecksum.Create([1], null), Versioning.CausalContext.Empty))));
+            new(ValueChecksum.Create([1], null), CausalContext.Empty))));
 
         Assert.True(outcome is { Error: not null, IsStoredNowhere: true }, $"{outcome}");
     });

@@ -1,8 +1,11 @@
 using OrleansKv.Coordination;
-using OrleansKv.Membership;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Reaping;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
+using OrleansKv.Services.Reaping;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;
 

@@ -1,5 +1,6 @@
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Buckets;
 using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;
 

@@ -1,9 +1,11 @@
 using OrleansKv.Backup;
-using OrleansKv.Changes;
 using OrleansKv.Coordination;
 using OrleansKv.Deletions;
+using OrleansKv.Primitives.Deletions;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Services.Backup;
+using OrleansKv.Services.Changes.Journals;
 using OrleansKv.Simulation.Backups;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;

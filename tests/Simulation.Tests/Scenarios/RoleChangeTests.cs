@@ -1,6 +1,8 @@
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Membership;
 using OrleansKv.Simulation.Faults;
+using OrleansKv.Topology.Membership;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;

@@ -6,12 +6,13 @@ using OrleansKv.Hosting;
 using OrleansKv.Membership;
 using OrleansKv.Reaping;
 using OrleansKv.Replicas;
-using OrleansKv.Replication;
 using OrleansKv.Ring;
+using OrleansKv.Services.Replication;
 using OrleansKv.Simulation.Costs;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.World;
 using OrleansKv.Storage.Log;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;

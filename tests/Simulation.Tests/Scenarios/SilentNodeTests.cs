@@ -1,8 +1,12 @@
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Membership;
 using OrleansKv.Ring;
+using OrleansKv.Services.Access;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;

@@ -1,6 +1,9 @@
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Walks;
 using OrleansKv.Listing;
 using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;
 

@@ -1,6 +1,8 @@
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Usage;
 using OrleansKv.Listing;
 using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 using OrleansKv.Usage;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;

@@ -1,12 +1,8 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.Drill.Linearizability;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.Transactions;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
+using OrleansKv.Tool.Drill.Linearizability;
 
 namespace OrleansKv.Simulation.Backups;
 

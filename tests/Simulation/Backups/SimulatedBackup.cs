@@ -1,11 +1,7 @@
-using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
+using OrleansKv.Services.Backup;
+using OrleansKv.Services.Transfer;
 using OrleansKv.Simulation.World;
-using OrleansKv.Transfer;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Backups;
 

@@ -1,14 +1,10 @@
 using System.Text;
 using OrleansKv.Access;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
+using OrleansKv.Services.Access;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.Replication;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Catalog;
 

@@ -1,6 +1,4 @@
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
+using OrleansKv.Access;
 
 namespace OrleansKv.Simulation.Catalog;
 
@@ -48,9 +46,9 @@ internal sealed class KeyLife(string name)
 {
     public string Name => name;
 
-    public string Text { get; } = name.PadRight(Access.AccessKeyText.MinLength, '-');
+    public string Text { get; } = name.PadRight(AccessKeyText.MinLength, '-');
 
-    public string Id => Access.AccessKeyText.IdOf(Text);
+    public string Id => AccessKeyText.IdOf(Text);
 
     public TimeSpan? Added { get; set; }
 

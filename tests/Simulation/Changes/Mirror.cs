@@ -1,7 +1,5 @@
 using System.Text;
 using OrleansKv.Changes;
-using OrleansKv.Coordination;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Changes;
 

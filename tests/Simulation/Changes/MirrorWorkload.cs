@@ -1,13 +1,9 @@
 using System.Text;
 using OrleansKv.Changes;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Deletions;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Changes;
 

@@ -1,5 +1,3 @@
-using OrleansKv.Consensus;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.World;
 

@@ -1,6 +1,5 @@
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Histories;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Checks;
 

@@ -1,5 +1,4 @@
-using OrleansKv.Changes;
-using OrleansKv.Coordination;
+using OrleansKv.Services.Changes;
 using OrleansKv.Simulation.Histories;
 
 namespace OrleansKv.Simulation.Checks;

@@ -1,8 +1,5 @@
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Workloads;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Checks;
 

@@ -1,7 +1,5 @@
 using System.Globalization;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Histories;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Checks;
 

@@ -1,4 +1,3 @@
-using OrleansKv.Coordination;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Histories;
 

@@ -1,6 +1,4 @@
 using System.Text;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
 using OrleansKv.Simulation.Catalog;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Histories;

@@ -1,4 +1,3 @@
-using OrleansKv.Coordination;
 using OrleansKv.Simulation.Histories;
 
 namespace OrleansKv.Simulation.Checks;
@@ -37,7 +36,7 @@ internal sealed class ListsAreWhole : ICheck
     }
 
     /// <summary>An operation that made a value which merges by itself, and of which nothing was ever removed.</summary>
-    private static DataRecord? WrittenBefore(History history, IGrouping<Replicas.ObjectKey, DataRecord> value, KeyList list)
+    private static DataRecord? WrittenBefore(History history, IGrouping<ObjectKey, DataRecord> value, KeyList list)
     {
         var bucket = history.Plan.DataBuckets[list.Bucket];
         if (bucket.Consistency != Consistency.Strong || history.LostAQuorum(value.Key, bucket)) return null;

@@ -1,4 +1,3 @@
-using OrleansKv.Membership;
 using OrleansKv.Simulation.Histories;
 
 namespace OrleansKv.Simulation.Checks;

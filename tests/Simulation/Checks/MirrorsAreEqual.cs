@@ -1,6 +1,7 @@
 using OrleansKv.Simulation.Changes;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Histories;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Checks;
 
@@ -23,7 +24,7 @@ internal sealed class MirrorsAreEqual : ICheck
 
     private static bool KeptNoHome(History history, string bucket, string key)
     {
-        var range = Ring.KeySpace.RangeOf(bucket, key, history.Plan.Ring.KeyRanges);
+        var range = KeySpace.RangeOf(bucket, key, history.Plan.Ring.KeyRanges);
         return history.Plan.Faults.Contains(ChangedRing.FaultName) && !history.HomesOf((bucket, key), 3).Any(node =>
             node != history.DeadNode && !history.LostItsDisk(node)
             && history.Rings.All(each => each.Ring.LayoutOf(range).PlaceOf(node) < 3));

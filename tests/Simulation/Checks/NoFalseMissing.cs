@@ -1,4 +1,3 @@
-using OrleansKv.Coordination;
 using OrleansKv.Simulation.Histories;
 
 namespace OrleansKv.Simulation.Checks;

@@ -1,5 +1,5 @@
-using OrleansKv.Drill.Linearizability;
 using OrleansKv.Simulation.Histories;
+using OrleansKv.Tool.Drill.Linearizability;
 
 namespace OrleansKv.Simulation.Checks;
 

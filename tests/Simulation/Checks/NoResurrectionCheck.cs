@@ -1,6 +1,4 @@
-using OrleansKv.Coordination;
 using OrleansKv.Simulation.Histories;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Checks;
 

@@ -1,5 +1,4 @@
 using OrleansKv.Simulation.Histories;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Checks;
 

@@ -1,9 +1,6 @@
-using OrleansKv.Consensus;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Deletions;
 using OrleansKv.Simulation.Histories;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Checks;
 

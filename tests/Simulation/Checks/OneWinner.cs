@@ -1,4 +1,3 @@
-using OrleansKv.Coordination;
 using OrleansKv.Simulation.Catalog;
 using OrleansKv.Simulation.Histories;
 

@@ -1,9 +1,6 @@
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.World;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Checks;
 

@@ -1,9 +1,9 @@
 using System.Buffers;
 using OrleansKv.Hosting;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Engine;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.World;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Costs;
 

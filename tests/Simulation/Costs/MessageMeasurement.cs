@@ -1,12 +1,9 @@
 using System.Numerics;
 using OrleansKv.Backup;
-using OrleansKv.Coordination;
 using OrleansKv.Hosting;
 using OrleansKv.Listing;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Costs;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Runs;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Costs;
 

@@ -1,11 +1,6 @@
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Redis;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.World;
 using OrleansKv.Transactions;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Costs;
 

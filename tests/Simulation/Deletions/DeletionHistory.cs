@@ -1,5 +1,4 @@
 using OrleansKv.Deletions;
-using OrleansKv.Replicas;
 
 namespace OrleansKv.Simulation.Deletions;
 

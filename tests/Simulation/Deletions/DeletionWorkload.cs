@@ -1,13 +1,9 @@
 using System.Globalization;
 using System.Text;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Deletions;
 

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace OrleansKv.Access.Silos;
+namespace OrleansKv.Services.Access.Silos;
 
 /// <summary>Stands for the guard of connections between silos, of which there are none here.</summary>
 internal static class PeerGuard

@@ -1,4 +1,3 @@
-using OrleansKv.Ring;
 using OrleansKv.Simulation.World;
 
 namespace OrleansKv.Simulation.Faults;

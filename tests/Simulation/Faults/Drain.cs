@@ -1,4 +1,3 @@
-using OrleansKv.Membership;
 using OrleansKv.Simulation.World;
 
 namespace OrleansKv.Simulation.Faults;

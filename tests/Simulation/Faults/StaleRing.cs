@@ -1,5 +1,5 @@
-using OrleansKv.Ring;
 using OrleansKv.Simulation.World;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Faults;
 

@@ -1,8 +1,7 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.Scenarios;
 using OrleansKv.Simulation.World;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Faults;
 

@@ -1,5 +1,5 @@
 using OrleansKv.Simulation.World;
-using OrleansKv.Time;
+using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Simulation.Faults;
 

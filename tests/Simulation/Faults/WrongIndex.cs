@@ -1,5 +1,5 @@
 using OrleansKv.Simulation.World;
-using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 
 namespace OrleansKv.Simulation.Faults;
 

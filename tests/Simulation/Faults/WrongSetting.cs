@@ -1,7 +1,6 @@
 using OrleansKv.Hosting;
-using OrleansKv.Identity;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.World;
+using OrleansKv.Topology.Identity;
 
 namespace OrleansKv.Simulation.Faults;
 

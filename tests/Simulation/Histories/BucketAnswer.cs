@@ -1,5 +1,3 @@
-using OrleansKv.Coordination;
-
 namespace OrleansKv.Simulation.Histories;
 
 /// <summary>What a node answered a client that asked for another n of a bucket with keys, or then for the bucket's properties.</summary>

@@ -1,5 +1,3 @@
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Simulation.Histories;
 
 /// <summary>All that some contexts cover together, counted here and not by the product's union.</summary>

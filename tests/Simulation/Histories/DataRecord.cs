@@ -1,5 +1,3 @@
-using OrleansKv.Replicas;
-
 namespace OrleansKv.Simulation.Histories;
 
 /// <summary>What a client does to a value that merges by itself.</summary>

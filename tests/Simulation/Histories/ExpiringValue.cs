@@ -1,5 +1,3 @@
-using OrleansKv.Replicas;
-
 namespace OrleansKv.Simulation.Histories;
 
 /// <summary>A counter or a set with a time to live, and what clients did with it.</summary>

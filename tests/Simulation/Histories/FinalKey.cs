@@ -1,7 +1,3 @@
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Simulation.Histories;
 
 /// <summary>What is left of a key when the world has come to rest.</summary>

@@ -1,7 +1,3 @@
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Catalog;
 using OrleansKv.Simulation.Changes;
 using OrleansKv.Simulation.Deletions;
@@ -9,7 +5,7 @@ using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.Transactions;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Histories;
 

@@ -1,5 +1,3 @@
-using OrleansKv.Replicas;
-
 namespace OrleansKv.Simulation.Histories;
 
 /// <summary>What became of each key's versions, by the record of a run alone.</summary>

@@ -1,6 +1,4 @@
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Histories;
 

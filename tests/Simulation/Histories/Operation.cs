@@ -1,7 +1,3 @@
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Simulation.Histories;
 
 /// <summary>One request of a client, with all times that it was sent, and what came of it.</summary>

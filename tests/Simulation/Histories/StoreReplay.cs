@@ -1,5 +1,3 @@
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Simulation.Histories;
 
 /// <summary>

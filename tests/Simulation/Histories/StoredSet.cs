@@ -1,6 +1,3 @@
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Simulation.Histories;
 
 /// <summary>A replica's write to its store.</summary>

@@ -1,6 +1,3 @@
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Simulation.Histories;
 
 /// <summary>A coordinator's order to drop one version of a write, because another stands for it.</summary>

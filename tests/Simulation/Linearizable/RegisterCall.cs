@@ -1,6 +1,5 @@
-using OrleansKv.Drill.Linearizability;
-using OrleansKv.Redis;
-using OrleansKv.Replicas;
+using OrleansKv.Redis.Commands.Scripts;
+using OrleansKv.Tool.Drill.Linearizability;
 
 namespace OrleansKv.Simulation.Linearizable;
 

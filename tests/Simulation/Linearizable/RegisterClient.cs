@@ -1,8 +1,7 @@
-using OrleansKv.Drill.Linearizability;
-using OrleansKv.Redis;
-using OrleansKv.Replicas;
+using OrleansKv.Redis.Commands.Scripts;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
+using OrleansKv.Tool.Drill.Linearizability;
 
 namespace OrleansKv.Simulation.Linearizable;
 

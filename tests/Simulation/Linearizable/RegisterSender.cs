@@ -1,12 +1,9 @@
 using System.Text;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Drill.Linearizability;
 using OrleansKv.Redis;
-using OrleansKv.Replicas;
+using OrleansKv.Redis.Commands.Scripts;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
+using OrleansKv.Tool.Drill.Linearizability;
 
 namespace OrleansKv.Simulation.Linearizable;
 

@@ -1,7 +1,6 @@
-using OrleansKv.Drill.Linearizability;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.World;
+using OrleansKv.Tool.Drill.Linearizability;
 
 namespace OrleansKv.Simulation.Linearizable;
 

@@ -1,5 +1,3 @@
-using OrleansKv.Membership;
-
 namespace OrleansKv.Simulation.Membership;
 
 /// <summary>What a cluster of one size does on a network of one loss.</summary>

@@ -1,5 +1,4 @@
-using OrleansKv.Membership;
-using OrleansKv.Ring;
+using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Simulation.Membership;
 

@@ -1,6 +1,6 @@
 using System.Numerics;
 using System.Text;
-using OrleansKv.Membership;
+using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Simulation.Membership;
 

@@ -1,6 +1,5 @@
-using OrleansKv.Membership;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.World;
+using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Simulation.Membership;
 

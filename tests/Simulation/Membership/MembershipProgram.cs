@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using OrleansKv.Membership;
 
 namespace OrleansKv.Simulation.Membership;
 

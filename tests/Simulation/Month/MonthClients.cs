@@ -1,13 +1,9 @@
 using System.Text;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Changes;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.Scenarios;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Month;
 

@@ -1,5 +1,3 @@
-using OrleansKv.Replicas;
-
 namespace OrleansKv.Simulation.Month;
 
 /// <summary>What its only client knows of a key, from the last acknowledged change.</summary>

@@ -1,5 +1,3 @@
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Scenarios;
 using OrleansKv.Simulation.World;
 using OrleansKv.Storage;

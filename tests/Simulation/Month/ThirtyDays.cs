@@ -1,9 +1,9 @@
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.Scenarios;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Month;
 

@@ -1,12 +1,7 @@
 using System.Text;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Listing;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Raises;
 

@@ -1,11 +1,7 @@
 using System.Text;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Checks;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Replication;
 

@@ -1,13 +1,10 @@
 using System.Diagnostics;
-using OrleansKv.Coordination;
-using OrleansKv.Deletions;
-using OrleansKv.Replicas;
 using OrleansKv.Replication;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.World;
 using OrleansKv.Storage;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Replication;
 

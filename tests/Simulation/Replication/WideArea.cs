@@ -1,5 +1,6 @@
 using OrleansKv.Backup;
 using OrleansKv.Replication;
+using OrleansKv.Services.Replication;
 using OrleansKv.Simulation.World;
 
 namespace OrleansKv.Simulation.Replication;

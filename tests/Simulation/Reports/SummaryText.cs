@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using OrleansKv.Simulation.CommandLine;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Reports;
 

@@ -1,6 +1,3 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
 using OrleansKv.Reaping;
 using OrleansKv.Simulation.World;
 using OrleansKv.Storage.Log;

@@ -1,12 +1,8 @@
 using System.Text;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Listing;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.World;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Runs;
 

@@ -1,10 +1,8 @@
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
 using OrleansKv.Storage;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Runs;
 
@@ -84,7 +82,7 @@ internal sealed class FinalReads(SimulatedWorld world, ImmutableArray<SimulatedC
 
     /// <summary>The cluster takes writes again in every bucket, whatever it went through. Not judged as part of the history: it has ended.</summary>
     private Task WriteAsync() => Task.WhenAll(world.Plan.Buckets
-        .Where(bucket => LiveHomes(new ObjectKey(bucket.Key, "last")).Count() >= Coordination.QuorumArithmetic.Resolve(bucket.Value.W, bucket.Value.N))
+        .Where(bucket => LiveHomes(new ObjectKey(bucket.Key, "last")).Count() >= QuorumArithmetic.Resolve(bucket.Value.W, bucket.Value.N))
         .Select(bucket => UntilOkAsync(() => clients[0].PutAsync(new ObjectKey(bucket.Key, "last")))));
 
     private async Task<Operation> UntilOkAsync(Func<Task<Operation>> run)

@@ -1,14 +1,10 @@
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
 using OrleansKv.Hosting;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Runs;
 

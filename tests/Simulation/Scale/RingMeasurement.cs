@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Numerics;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.World;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Scale;
 

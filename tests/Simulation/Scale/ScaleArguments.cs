@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
-using OrleansKv.Membership;
-using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Scale;
 

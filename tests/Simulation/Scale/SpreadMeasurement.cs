@@ -1,6 +1,4 @@
-using OrleansKv.Membership;
 using OrleansKv.Simulation.Membership;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Scale;
 

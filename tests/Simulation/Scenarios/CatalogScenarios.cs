@@ -1,10 +1,10 @@
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.Drill.Linearizability;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Replication;
-using OrleansKv.Ring;
+using OrleansKv.Services.Replication;
 using OrleansKv.Simulation.Catalog;
 using OrleansKv.Simulation.World;
+using OrleansKv.Tool.Drill.Linearizability;
+using OrleansKv.Topology.Ring;
 using static OrleansKv.Simulation.Catalog.CatalogClient;
 
 namespace OrleansKv.Simulation.Scenarios;

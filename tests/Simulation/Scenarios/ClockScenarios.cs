@@ -1,10 +1,7 @@
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.World;
-using OrleansKv.Time;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Membership;
 using static OrleansKv.Simulation.Scenarios.Stage;
 
 namespace OrleansKv.Simulation.Scenarios;

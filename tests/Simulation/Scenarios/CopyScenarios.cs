@@ -1,12 +1,9 @@
-using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
-using OrleansKv.Consensus;
-using OrleansKv.Drill.Linearizability;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Coordination.Consensus;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Storage.Log;
-using OrleansKv.Versioning;
+using OrleansKv.Tool.Drill.Linearizability;
+using OrleansKv.Topology.Ring;
 using static OrleansKv.Simulation.Scenarios.Stage;
 
 namespace OrleansKv.Simulation.Scenarios;

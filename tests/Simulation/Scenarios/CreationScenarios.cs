@@ -1,4 +1,3 @@
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Linearizable;
 using static OrleansKv.Simulation.Scenarios.Stage;
 

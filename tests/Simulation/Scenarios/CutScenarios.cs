@@ -1,7 +1,5 @@
 using System.Text;
-using OrleansKv.Backup;
-using OrleansKv.Consensus;
-using OrleansKv.Replicas;
+using OrleansKv.Services.Changes.Journals;
 using OrleansKv.Simulation.Backups;
 using OrleansKv.Simulation.Transactions;
 using static OrleansKv.Simulation.Scenarios.TransactionStage;

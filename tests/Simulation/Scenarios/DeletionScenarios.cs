@@ -1,7 +1,4 @@
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Replication;
 using OrleansKv.Simulation.Workloads;

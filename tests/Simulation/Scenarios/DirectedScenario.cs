@@ -1,9 +1,9 @@
 using OrleansKv.Hosting;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Month;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.Sickness;
 using OrleansKv.Storage.Log;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Scenarios;
 

@@ -1,8 +1,5 @@
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.Workloads;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Scenarios;
 

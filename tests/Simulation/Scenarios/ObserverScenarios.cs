@@ -1,17 +1,13 @@
-using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
 using OrleansKv.Listing;
-using OrleansKv.Replicas;
 using OrleansKv.Replication;
+using OrleansKv.Services.Transfer;
 using OrleansKv.Simulation.Changes;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.Replication;
 using OrleansKv.Simulation.Transactions;
 using OrleansKv.Simulation.World;
-using OrleansKv.Transfer;
-using OrleansKv.Versioning;
+using OrleansKv.Storage.Log;
 using static OrleansKv.Simulation.Scenarios.TransactionStage;
 
 namespace OrleansKv.Simulation.Scenarios;

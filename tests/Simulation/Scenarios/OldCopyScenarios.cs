@@ -1,10 +1,7 @@
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.Workloads;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Scenarios;
 

@@ -1,9 +1,7 @@
-using OrleansKv.Catalog;
-using OrleansKv.Drill.Linearizability;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.World;
+using OrleansKv.Tool.Drill.Linearizability;
+using OrleansKv.Topology.Ring;
 using static OrleansKv.Simulation.Scenarios.Stage;
 
 namespace OrleansKv.Simulation.Scenarios;

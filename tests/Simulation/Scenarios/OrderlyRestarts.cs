@@ -1,14 +1,9 @@
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Membership;
 using OrleansKv.Redis;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.Sickness;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Scenarios;
 

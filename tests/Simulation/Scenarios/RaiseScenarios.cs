@@ -1,9 +1,6 @@
 using OrleansKv.Changes;
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Changes;
 using OrleansKv.Simulation.Replication;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Scenarios;
 

@@ -1,10 +1,7 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Drill.Linearizability;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
+using OrleansKv.Tool.Drill.Linearizability;
+using OrleansKv.Topology.Ring;
 using static OrleansKv.Simulation.Scenarios.Stage;
 
 namespace OrleansKv.Simulation.Scenarios;

@@ -1,5 +1,4 @@
-using OrleansKv.Consensus;
-using OrleansKv.Replicas;
+using OrleansKv.Coordination.Consensus;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Transactions;
 using OrleansKv.Transactions;

@@ -1,8 +1,6 @@
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Replication;
 using OrleansKv.Simulation.Runs;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Scenarios;
 

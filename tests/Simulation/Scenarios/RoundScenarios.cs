@@ -1,7 +1,7 @@
-using OrleansKv.Consensus;
-using OrleansKv.Drill.Linearizability;
+using OrleansKv.Coordination.Consensus;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.World;
+using OrleansKv.Tool.Drill.Linearizability;
 using static OrleansKv.Simulation.Scenarios.Stage;
 
 namespace OrleansKv.Simulation.Scenarios;

@@ -1,9 +1,9 @@
-using OrleansKv.Coordination;
-using OrleansKv.Membership;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.World;
 using OrleansKv.Simulation.World.Disk;
+using OrleansKv.Topology.Membership;
 using static OrleansKv.Simulation.Scenarios.Stage;
 
 namespace OrleansKv.Simulation.Scenarios;
@@ -102,7 +102,7 @@ internal static class SnapshotScenarios
 
     private static Task<bool> CountsAsync(Stage stage, SimulatedNode caller) => caller.Process!.Run(async () =>
     {
-        var replica = caller.Service<IGrainFactory>().Replica<Replicas.IKeyRangeGrain>(stage.Range, stage.B.Name);
+        var replica = caller.Service<IGrainFactory>().Replica<IKeyRangeGrain>(stage.Range, stage.B.Name);
         return (await replica.ReadAsync(Key, stage.World.Ring.VersionOf(stage.Range))).CompleteUpTo >= 3;
     });
 

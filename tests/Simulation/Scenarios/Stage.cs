@@ -1,12 +1,10 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Drill.Linearizability;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Checks;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.World;
+using OrleansKv.Tool.Drill.Linearizability;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Scenarios;
 

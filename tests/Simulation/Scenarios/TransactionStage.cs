@@ -1,4 +1,3 @@
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.Transactions;
 using OrleansKv.Simulation.World;
@@ -74,7 +73,7 @@ internal sealed class TransactionStage(Stage stage, bool isChecked)
         var answer = Sender.SendAsync(node, transaction, async () =>
         {
             var reply = await ListRequests.RunPlanAsync(node, plan, transaction.Steps);
-            return reply.Error is not null || await goesOn.Task ? reply : new(new(Coordination.KvErrorCode.PreconditionFailed, "Undone."));
+            return reply.Error is not null || await goesOn.Task ? reply : new(new(KvErrorCode.PreconditionFailed, "Undone."));
         });
         if (await Task.WhenAny(prepared.Task, answer) == answer) throw new SimulationStalledException($"{transaction} did not prepare.");
         await stage.PassAsync(0.05);

@@ -1,8 +1,6 @@
 using OrleansKv.Access;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
+using OrleansKv.Admission.Gate;
 using OrleansKv.Listing;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Catalog;
 using OrleansKv.Simulation.Replication;
 using OrleansKv.Simulation.World;

@@ -1,5 +1,5 @@
-using OrleansKv.Membership;
 using OrleansKv.Simulation.World;
+using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Simulation.Sickness;
 

@@ -1,12 +1,11 @@
 using OrleansKv.Hosting;
-using OrleansKv.Membership;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.Scenarios;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
 using OrleansKv.Simulation.World.Disk;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Sickness;
 

@@ -1,16 +1,12 @@
 using System.Text;
 using OrleansKv.Changes;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Drill.Linearizability;
 using OrleansKv.Listing;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Changes;
 using OrleansKv.Simulation.Scenarios;
 using OrleansKv.Simulation.Transactions;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
+using OrleansKv.Tool.Drill.Linearizability;
 
 namespace OrleansKv.Simulation.Sickness;
 

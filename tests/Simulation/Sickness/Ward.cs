@@ -1,4 +1,3 @@
-using OrleansKv.Membership;
 using OrleansKv.Simulation.Scenarios;
 using OrleansKv.Simulation.World;
 

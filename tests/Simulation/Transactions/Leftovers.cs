@@ -1,9 +1,5 @@
-using OrleansKv.Consensus;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.World;
-using OrleansKv.Transactions;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Transactions;
 

@@ -1,5 +1,4 @@
-using OrleansKv.Drill.Linearizability;
-using OrleansKv.Replicas;
+using OrleansKv.Tool.Drill.Linearizability;
 
 namespace OrleansKv.Simulation.Transactions;
 

@@ -1,4 +1,3 @@
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
 

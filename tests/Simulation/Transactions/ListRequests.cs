@@ -1,12 +1,8 @@
 using System.Globalization;
 using System.Text;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
 using OrleansKv.Redis;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.World;
 using OrleansKv.Transactions;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Transactions;
 

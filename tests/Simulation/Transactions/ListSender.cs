@@ -1,9 +1,7 @@
-using OrleansKv.Coordination;
-using OrleansKv.Drill.Linearizability;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.World;
+using OrleansKv.Tool.Drill.Linearizability;
 
 namespace OrleansKv.Simulation.Transactions;
 

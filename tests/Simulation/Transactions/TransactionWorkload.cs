@@ -1,4 +1,3 @@
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.World;

@@ -1,6 +1,3 @@
-using OrleansKv.Coordination;
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Simulation.Workloads;
 
 /// <summary>What a node answers a client.</summary>

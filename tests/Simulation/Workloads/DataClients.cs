@@ -1,7 +1,4 @@
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Workloads;
 

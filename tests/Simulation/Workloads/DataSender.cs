@@ -1,6 +1,4 @@
 using System.Text;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.World;
 

@@ -1,11 +1,8 @@
 using System.Text.Json;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Listing;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Workloads;
 

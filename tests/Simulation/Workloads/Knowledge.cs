@@ -1,5 +1,3 @@
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Simulation.Workloads;
 
 /// <summary>What an answer gave a client to go on with.</summary>

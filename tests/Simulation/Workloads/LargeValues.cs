@@ -1,4 +1,3 @@
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.World;
 

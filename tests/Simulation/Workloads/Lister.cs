@@ -1,4 +1,3 @@
-using OrleansKv.Coordination;
 using OrleansKv.Listing;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Runs;

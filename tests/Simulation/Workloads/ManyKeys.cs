@@ -1,4 +1,3 @@
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.World;
 
 namespace OrleansKv.Simulation.Workloads;

@@ -1,5 +1,3 @@
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.World;
 

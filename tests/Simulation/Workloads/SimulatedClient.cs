@@ -1,8 +1,5 @@
-using OrleansKv.Coordination;
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.World;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Workloads;
 

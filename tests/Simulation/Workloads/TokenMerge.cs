@@ -1,6 +1,4 @@
 using System.Text;
-using OrleansKv.DataTypes;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Workloads;
 

@@ -1,4 +1,4 @@
-using OrleansKv.Membership;
+using OrleansKv.Coordination.Health;
 
 namespace OrleansKv.Simulation.World;
 

@@ -1,6 +1,4 @@
-using OrleansKv.Replicas;
 using OrleansKv.Simulation.Histories;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.World;
 

@@ -1,12 +1,9 @@
 using System.Runtime.CompilerServices;
-using OrleansKv.Consensus;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Log;
 using OrleansKv.Storage.States;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.World;
 
@@ -60,7 +57,7 @@ internal sealed class ObservedNodeStore : INodeStore
 
     DiskReserve? INodeStore.Disk => _store.Disk;
 
-    Storage.Log.LogScrub? INodeStore.Scrub => _store.Scrub;
+    LogScrub? INodeStore.Scrub => _store.Scrub;
 
     DiskMeter? INodeStore.Meter => _store.Meter;
 

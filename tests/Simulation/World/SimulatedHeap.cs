@@ -1,5 +1,3 @@
-using OrleansKv.Replicas;
-
 namespace OrleansKv.Simulation.World;
 
 /// <summary>A node's heap, which only faults fill: a run must not depend on the simulator's own memory.</summary>

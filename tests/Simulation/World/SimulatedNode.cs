@@ -2,17 +2,17 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
-using OrleansKv.Catalog;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Health;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Hosting;
 using OrleansKv.Listing;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
+using OrleansKv.Redis.Commands.Scripts;
 using OrleansKv.Simulation.Engine;
 using OrleansKv.Simulation.World.Disk;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Log;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.World;
 
@@ -200,9 +200,9 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
             silo.Services.AddSingleton<IExecutor>(process);
             silo.Services.AddSingleton(new ReadyWork(process));
             silo.Services.AddSingleton(random);
-            silo.Services.AddSingleton<Redis.ScriptThreads>(new SimulatedScriptThreads(clock));
+            silo.Services.AddSingleton<ScriptThreads>(new SimulatedScriptThreads(clock));
             silo.Services.AddSingleton<IHeap>(Heap);
-            silo.Services.AddSingleton<OrleansKv.Membership.IProcessorTime, NoProcessorTime>();
+            silo.Services.AddSingleton<IProcessorTime, NoProcessorTime>();
             if (world.Links is { } links) silo.Services.AddSingleton(links(clock));
             // By the wall clock: the supervisor has a limit by the world's.
             silo.Services.Configure<HostOptions>(static options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);

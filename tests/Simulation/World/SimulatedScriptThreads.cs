@@ -1,4 +1,4 @@
-using OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Scripts;
 
 namespace OrleansKv.Simulation.World;
 

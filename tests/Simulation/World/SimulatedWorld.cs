@@ -1,11 +1,10 @@
 using OrleansKv.Hosting;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
-using OrleansKv.Replication;
-using OrleansKv.Ring;
+using OrleansKv.Services.Replication;
 using OrleansKv.Simulation.Engine;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Runs;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.World;
 
@@ -130,7 +129,7 @@ internal sealed class SimulatedWorld
 
     /// <summary>Whether a bucket's N is rising, by the newest ring and the newest catalog of a running node.</summary>
     public bool IsRaising => Ring.State.Raise is not null || Nodes.Where(static node => node.IsUp)
-        .Select(static node => node.Service<OrleansKv.Catalog.NodeCatalog>().State).MaxBy(static catalog => catalog.Version)
+        .Select(static node => node.Service<NodeCatalog>().State).MaxBy(static catalog => catalog.Version)
         ?.Buckets.Values.Any(static bucket => bucket.Raise is not null) == true;
 
     /// <summary>

@@ -1,6 +1,6 @@
-using OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Values;
 
-namespace OrleansKv.Silo.Data.FromRedis.Rdb;
+namespace OrleansKv.Commands.Data.FromRedis.Rdb;
 
 /// <summary>Collects a hash, list, set or sorted set in its stored form. Beyond the limit, it only adds up the size.</summary>
 internal sealed class CollectionBuilder(KeyType type, RdbInput input, int maxBytes, long now)

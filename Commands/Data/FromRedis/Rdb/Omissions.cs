@@ -1,6 +1,6 @@
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
 
-namespace OrleansKv.Silo.Data.FromRedis.Rdb;
+namespace OrleansKv.Commands.Data.FromRedis.Rdb;
 
 /// <summary>What a Redis has that an import cannot bring over, apart from whole keys. Each is named once.</summary>
 internal sealed class Omissions

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace OrleansKv.Silo.Data.FromRedis.Rdb;
+namespace OrleansKv.Commands.Data.FromRedis.Rdb;
 
 internal enum Packing
 {

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace OrleansKv.Silo.Data.FromRedis.Rdb;
+namespace OrleansKv.Commands.Data.FromRedis.Rdb;
 
 /// <summary>A string, or only its beginning if it is too long to keep.</summary>
 internal readonly record struct RdbString(byte[] Bytes, long Length)

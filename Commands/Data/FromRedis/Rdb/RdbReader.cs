@@ -1,6 +1,6 @@
-using OrleansKv.Coordination;
+using OrleansKv.Primitives.Rules;
 
-namespace OrleansKv.Silo.Data.FromRedis.Rdb;
+namespace OrleansKv.Commands.Data.FromRedis.Rdb;
 
 /// <summary>Reads an RDB file of Redis or Valkey. Damage is a <see cref="CommandException"/>, at the latest after the last key.</summary>
 internal sealed class RdbReader(RdbInput input, int maxValueBytes, long now)

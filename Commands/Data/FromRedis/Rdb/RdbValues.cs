@@ -1,6 +1,6 @@
-using OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Values;
 
-namespace OrleansKv.Silo.Data.FromRedis.Rdb;
+namespace OrleansKv.Commands.Data.FromRedis.Rdb;
 
 /// <summary>How a value is encoded. The numbers are those of the format; from 22 on, Redis and Valkey differ.</summary>
 internal enum RdbType

@@ -1,6 +1,6 @@
-using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Commands.Data.Screen;
 
-namespace OrleansKv.Silo.Data.FromRedis.Rdb;
+namespace OrleansKv.Commands.Data.FromRedis.Rdb;
 
 /// <summary>A key as a Redis has it. The expiry is in Unix milliseconds.</summary>
 internal sealed record RedisKey(long Database, RdbString Name, RedisValue Value, long? ExpiresAt)

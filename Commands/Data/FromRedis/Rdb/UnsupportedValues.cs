@@ -1,4 +1,4 @@
-namespace OrleansKv.Silo.Data.FromRedis.Rdb;
+namespace OrleansKv.Commands.Data.FromRedis.Rdb;
 
 /// <summary>Finds the end of what is not imported. RDB does not state a value's length, so each has to be walked.</summary>
 internal static class UnsupportedValues

@@ -1,15 +1,13 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Audit;
+using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
+using OrleansKv.Admission.Queue;
 using OrleansKv.Backup;
-using OrleansKv.Coordination;
 using OrleansKv.Deletions;
-using OrleansKv.Membership;
 using OrleansKv.Replication;
-using OrleansKv.Ring;
 using OrleansKv.Scrub;
-using OrleansKv.Traffic;
+using OrleansKv.Services.Backup;
 
-namespace OrleansKv.Access.Clients;
+namespace OrleansKv.Services.Access.Clients;
 
 /// <summary>Knows which calls of clients are administrative changes, and records those that were not refused.</summary>
 internal sealed class AuditedCalls(IAuditTrail trail, TimeProvider time)

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Net;
-using OrleansKv.Traffic;
+using OrleansKv.Admission.Queue;
 
-namespace OrleansKv.Access.Clients;
+namespace OrleansKv.Services.Access.Clients;
 
 /// <summary>Where the Orleans clients are that are connected to this node's gateway. Safe on any thread.</summary>
 internal sealed class ClientAddresses

@@ -1,12 +1,12 @@
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
+using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
+using OrleansKv.Admission.Load;
+using OrleansKv.Admission.Queue;
 using OrleansKv.Listing;
 using OrleansKv.Redis;
-using OrleansKv.Replicas;
-using OrleansKv.Traffic;
 using OrleansKv.Transactions;
 
-namespace OrleansKv.Access.Clients;
+namespace OrleansKv.Services.Access.Clients;
 
 /// <summary>Takes the calls of Orleans clients and standalone front doors through the node's <see cref="AdmissionControl"/>.</summary>
 internal sealed class ClientAdmission(AdmissionControl admission, RecentOverload overload, TimeProvider time)

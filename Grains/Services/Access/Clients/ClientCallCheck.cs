@@ -2,16 +2,17 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
+using OrleansKv.Access;
+using OrleansKv.Admission.Gate;
+using OrleansKv.Audit;
 using OrleansKv.Backup;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Listing;
 using OrleansKv.Logging;
-using OrleansKv.Replicas;
 using OrleansKv.Replication;
 using OrleansKv.Transactions;
 
-namespace OrleansKv.Access.Clients;
+namespace OrleansKv.Services.Access.Clients;
 
 /// <summary>
 /// Checks the calls that clients make of the grains that are open to them: by the key that they bring, and what the method needs. Work
@@ -162,10 +163,10 @@ internal static class ClientCalls
         silo.Services.AddSingleton<ClientCallCheck>().AddSingleton<ClientAddresses>();
         silo.Services.AddSingleton<ClientAdmission>().AddSingleton<AuditedCalls>().AddSingleton<GatewayUploads>();
         silo.AddStartupTask(static (services, _) => services.GetRequiredService<IGrainFactory>()
-            .GetGrain<Audit.INodeAuditGrain>(services.GetRequiredService<Peers>().Node).StartAsync().AsTask());
+            .GetGrain<INodeAuditGrain>(services.GetRequiredService<Peers>().Node).StartAsync().AsTask());
         silo.Services.AddSingleton<ClientCallFilter>(static services => services.GetRequiredService<ClientCallCheck>().InvokeAsync);
         silo.Services.AddSingleton<ClosedGrains>().LogSparingly<ClosedGrains>();
-        silo.Services.AddSingleton<Coordination.IAccessCheck>(static services => services.GetRequiredService<ClientCallCheck>());
+        silo.Services.AddSingleton<IAccessCheck>(static services => services.GetRequiredService<ClientCallCheck>());
         // Behind whatever else is there for connections: what encrypts them has its turn first.
         silo.Services.PostConfigure<SiloConnectionOptions>(static options => options.ConfigureGatewayInboundConnection(GatewayGuard.AddTo));
     }

@@ -1,8 +1,7 @@
 using System.Text;
 using Orleans.Metadata;
-using OrleansKv.Catalog;
 
-namespace OrleansKv.Access.Clients;
+namespace OrleansKv.Services.Access.Clients;
 
 /// <summary>
 /// The grains that no client may call once access keys are in force: those that the nodes have for each other, and those of Orleans that

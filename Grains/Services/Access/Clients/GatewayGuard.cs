@@ -3,10 +3,11 @@ using System.IO.Pipelines;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
-using OrleansKv.Configuration;
-using OrleansKv.Traffic;
+using OrleansKv.Admission.Load;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Admission.Queue;
 
-namespace OrleansKv.Access.Clients;
+namespace OrleansKv.Services.Access.Clients;
 
 /// <summary>
 /// Sees that every message through a gateway names a client as its sender, and goes where clients may. Orleans takes the sender's word: who

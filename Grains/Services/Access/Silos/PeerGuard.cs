@@ -5,13 +5,12 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using OrleansKv.Catalog;
-using OrleansKv.Identity;
 using OrleansKv.Logging;
 using OrleansKv.Security;
 using OrleansKv.Seeds;
+using OrleansKv.Topology.Identity;
 
-namespace OrleansKv.Access.Silos;
+namespace OrleansKv.Services.Access.Silos;
 
 /// <summary>
 /// Guards the connections between silos that have no mutual TLS.

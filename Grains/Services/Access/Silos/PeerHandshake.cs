@@ -3,9 +3,10 @@ using System.IO.Pipelines;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Serialization;
+using OrleansKv.Access;
 using OrleansKv.Seeds;
 
-namespace OrleansKv.Access.Silos;
+namespace OrleansKv.Services.Access.Silos;
 
 /// <summary>
 /// The mutual challenge and response at the beginning of a connection between two nodes. Each side sends a nonce and the callee's

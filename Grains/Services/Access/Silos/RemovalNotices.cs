@@ -1,7 +1,6 @@
-using OrleansKv.Catalog;
-using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Access.Silos;
+namespace OrleansKv.Services.Access.Silos;
 
 /// <summary>
 /// A node that was removed while it was away may have no secret left that the others accept, and so never gets the ring. It would go on

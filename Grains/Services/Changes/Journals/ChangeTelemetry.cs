@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
-using OrleansKv.Telemetry;
+using OrleansKv.Admission.Load;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes.Journals;
 
 /// <summary>Log messages of change feeds: event ids 2300 to 2329.</summary>
 internal static partial class ChangeLog

@@ -1,5 +1,3 @@
-using OrleansKv.Configuration;
-
 namespace OrleansKv.Changes;
 
 /// <summary>How far back change feeds reach, and how many may watch them.</summary>

@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Ring;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes.Journals;
 
 /// <summary>
 /// Knows when a replica is being filled with keys that the others have numbered already. To number those would replay the whole range.

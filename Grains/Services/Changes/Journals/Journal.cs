@@ -7,10 +7,9 @@
 // 4. No entry above the high watermark is trimmed. The head records what was trimmed, so a reader behind that learns of its gap.
 
 using System.Buffers;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.States;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes.Journals;
 
 /// <summary>The entries between two numbers. A page is stored again with each batch until it is full.</summary>
 internal sealed class JournalPage(long after)

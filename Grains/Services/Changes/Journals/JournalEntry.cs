@@ -1,13 +1,9 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Consensus;
-using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
+using OrleansKv.Changes;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes.Journals;
 
 /// <summary>Says that a key has changed on a node.</summary>
 /// <param name="Number">See <see cref="JournalPosition.Number"/>.</param>

@@ -1,16 +1,13 @@
 using System.Buffers;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Backup;
-using OrleansKv.Configuration;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
+using OrleansKv.Admission.Memory;
+using OrleansKv.Changes;
+using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Storage;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes.Journals;
 
 /// <summary>Serves and trims a node's journals, and numbers the keys that expire; pinned to the node.</summary>
 internal sealed class JournalGrain(

@@ -1,10 +1,9 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
-using OrleansKv.Replicas;
+using OrleansKv.Changes;
 using OrleansKv.Storage;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes.Journals;
 
 /// <summary>One start of the node.</summary>
 /// <param name="Id">Random, and not 0.</param>

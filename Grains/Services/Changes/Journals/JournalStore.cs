@@ -1,11 +1,8 @@
-using OrleansKv.Replicas;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.States;
-using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes.Journals;
 
 /// <summary>
 /// Keeps a node's journals beside its states, where backups, repair and key counts do not look. New entries lead the store's next batch.

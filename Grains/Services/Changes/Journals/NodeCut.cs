@@ -1,13 +1,9 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Changes;
-using OrleansKv.Coordination;
+using OrleansKv.Backup;
+using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Changes.Journals;
 
 /// <summary>
 /// A node's registers as they were at a cut. Writes go on, so it keeps the state that the first later commit of each key replaces:

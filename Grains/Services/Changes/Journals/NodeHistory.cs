@@ -1,13 +1,7 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Changes;
-using OrleansKv.Consensus;
-using OrleansKv.Deletions;
-using OrleansKv.Replicas;
-using OrleansKv.Ring;
-using OrleansKv.Versioning;
+using OrleansKv.Backup;
+using OrleansKv.Topology.Ring;
 
-namespace OrleansKv.Backup;
+namespace OrleansKv.Services.Changes.Journals;
 
 /// <summary>
 /// A node's history for backups: one journal with the names of all changed keys, kept while the catalog asks for it. It also has the

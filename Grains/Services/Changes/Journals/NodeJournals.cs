@@ -1,17 +1,9 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using Microsoft.Extensions.Hosting;
-using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
-using OrleansKv.Consensus;
-using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
-using OrleansKv.Deletions;
-using OrleansKv.Replicas;
 using OrleansKv.Storage;
-using OrleansKv.Versioning;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes.Journals;
 
 /// <summary>
 /// A node's journals, one for each bucket with a feed. They are loaded before the silo takes calls, so that no commit goes unnumbered

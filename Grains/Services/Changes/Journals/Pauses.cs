@@ -1,6 +1,6 @@
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Quorums;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes.Journals;
 
 internal static class Pauses
 {

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
-using OrleansKv.AntiEntropy;
+using OrleansKv.Changes;
 
-namespace OrleansKv.Changes;
+namespace OrleansKv.Services.Changes.Journals;
 
 /// <summary>
 /// The last entry of each key that readers have lately asked for. It tells a reader that it has passed a write in this node's journal when

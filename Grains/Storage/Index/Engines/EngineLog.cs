@@ -1,4 +1,4 @@
-namespace OrleansKv.Storage.Index;
+namespace OrleansKv.Storage.Index.Engines;
 
 /// <summary>Log messages of the index's engines: event ids 1235 to 1249.</summary>
 internal static partial class EngineLog

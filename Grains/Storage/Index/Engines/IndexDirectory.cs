@@ -1,6 +1,6 @@
 using OrleansKv.Storage.Files;
 
-namespace OrleansKv.Storage.Index;
+namespace OrleansKv.Storage.Index.Engines;
 
 /// <summary>The files of a <see cref="RocksIndex"/>. The directory itself is never deleted, because it may be a link or a mount.</summary>
 internal sealed class IndexDirectory(string path)

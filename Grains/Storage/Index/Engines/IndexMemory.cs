@@ -1,6 +1,6 @@
-using OrleansKv.Configuration;
+using OrleansKv.Admission.Memory;
 
-namespace OrleansKv.Storage.Index;
+namespace OrleansKv.Storage.Index.Engines;
 
 /// <summary>
 /// The native part of the process's memory budget. It holds the block cache and the write buffers of all indexes on disk. Managed caches

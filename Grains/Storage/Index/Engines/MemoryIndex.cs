@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Runtime.InteropServices;
 using Row = System.Collections.Generic.KeyValuePair<byte[], byte[]?>;
 
-namespace OrleansKv.Storage.Index;
+namespace OrleansKv.Storage.Index.Engines;
 
 /// <summary>An index on the heap: a copy-on-write B+ tree with packed leaves. Readers take no lock, and nothing blocks.</summary>
 internal sealed class MemoryIndex : IOrderedIndex

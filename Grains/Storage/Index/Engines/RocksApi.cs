@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using OrleansKv.Storage.Files;
 
-namespace OrleansKv.Storage.Index;
+namespace OrleansKv.Storage.Index.Engines;
 
 /// <summary>
 /// The part of RocksDB's C API that the index uses. The package's managed binding is left out: its iterators ignore errors, and it

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
-using static OrleansKv.Storage.Index.RocksApi;
+using static OrleansKv.Storage.Index.Engines.RocksApi;
 
-namespace OrleansKv.Storage.Index;
+namespace OrleansKv.Storage.Index.Engines;
 
 internal sealed partial class RocksIndex
 {

@@ -1,9 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using OrleansKv.Storage.Files;
-using static OrleansKv.Storage.Index.RocksApi;
+using static OrleansKv.Storage.Index.Engines.RocksApi;
 
-namespace OrleansKv.Storage.Index;
+namespace OrleansKv.Storage.Index.Engines;
 
 /// <summary>
 /// An index in RocksDB, without its write-ahead log. The first write creates the database. On a full disk it is opened read-only, until

@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
-using static OrleansKv.Storage.Index.RocksApi;
+using static OrleansKv.Storage.Index.Engines.RocksApi;
 
-namespace OrleansKv.Storage.Index;
+namespace OrleansKv.Storage.Index.Engines;
 
 /// <summary>RocksDB's settings, and what all indexes of a process share. It lives as long as the process.</summary>
 internal sealed class RocksLibrary

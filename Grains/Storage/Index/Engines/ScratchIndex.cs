@@ -1,6 +1,6 @@
 using OrleansKv.Storage.Files;
 
-namespace OrleansKv.Storage.Index;
+namespace OrleansKv.Storage.Index.Engines;
 
 /// <summary>Indexes that last until they are disposed of, for more rows than fit in memory.</summary>
 internal static class ScratchIndex

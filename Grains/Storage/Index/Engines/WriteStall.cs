@@ -1,4 +1,4 @@
-namespace OrleansKv.Storage.Index;
+namespace OrleansKv.Storage.Index.Engines;
 
 /// <summary>The refused attempts of one write to RocksDB. It tells a full disk from one that is only slow.</summary>
 internal struct WriteStall

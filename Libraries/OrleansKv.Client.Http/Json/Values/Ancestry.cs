@@ -1,4 +1,4 @@
-namespace OrleansKv.Client.Values;
+namespace OrleansKv.Client.Json.Values;
 
 /// <summary>
 /// Finds, for each object of an updated value, the objects that were read and that it stands for. In this order of evidence: it is the same

@@ -1,8 +1,8 @@
 using System.Collections;
 using System.Reflection;
-using static OrleansKv.Client.Values.ShapeMember;
+using static OrleansKv.Client.Json.Values.ShapeMember;
 
-namespace OrleansKv.Client.Values;
+namespace OrleansKv.Client.Json.Values;
 
 /// <summary>
 /// Tells a getter that shows private state, as <c>Price => _cents / 100m</c> does, from a computed one, whose stored result may be stale.

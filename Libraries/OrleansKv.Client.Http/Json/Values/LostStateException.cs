@@ -1,4 +1,4 @@
-namespace OrleansKv.Client.Values;
+namespace OrleansKv.Client.Json.Values;
 
 /// <summary>A stored value has state that its type shows, but cannot take.</summary>
 internal sealed class LostStateException(Type type, string path) : InvalidOperationException(

@@ -5,7 +5,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Nodes;
 
-namespace OrleansKv.Client.Values;
+namespace OrleansKv.Client.Json.Values;
 
 /// <summary>Copies, compares and makes up objects, to find out what a getter depends on.</summary>
 [UnconditionalSuppressMessage("Trimming", "IL2067", Justification = TypeShape.Trimmed)]

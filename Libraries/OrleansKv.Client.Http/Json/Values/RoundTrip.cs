@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
-namespace OrleansKv.Client.Values;
+namespace OrleansKv.Client.Json.Values;
 
 /// <summary>Reads a value back before it is stored, and refuses it if a read would return something else.</summary>
 internal static class RoundTrip

@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Text.Json.Serialization;
 
-namespace OrleansKv.Client.Values;
+namespace OrleansKv.Client.Json.Values;
 
 /// <summary>A property or field of a JSON contract.</summary>
 internal sealed class ShapeMember(TypeShape owner, JsonPropertyInfo property)

@@ -1,6 +1,6 @@
 using OrleansKv.Replicas;
 
-namespace OrleansKv.Client.Values;
+namespace OrleansKv.Client.Json.Values;
 
 /// <summary>A transaction's typed reads. A write of a key that was read is an update, and keeps the fields that its type lacks.</summary>
 internal sealed class TransactionReads

@@ -4,7 +4,7 @@ using System.Runtime;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization;
 
-namespace OrleansKv.Client.Values;
+namespace OrleansKv.Client.Json.Values;
 
 /// <summary>What a type's JSON contract covers, and what it leaves out.</summary>
 [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = Trimmed)]

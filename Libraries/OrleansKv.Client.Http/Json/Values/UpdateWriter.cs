@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text.Json.Serialization;
 
-namespace OrleansKv.Client.Values;
+namespace OrleansKv.Client.Json.Values;
 
 /// <summary>Serializes the result of an update, with the stored fields that its type lacks.</summary>
 internal static class UpdateWriter

@@ -1,4 +1,4 @@
-namespace OrleansKv.Client.Values;
+namespace OrleansKv.Client.Json.Values;
 
 /// <summary>A part of a value's JSON, with the object that it was written from. Below a converter, only the JSON is known.</summary>
 internal sealed class ValueNode

@@ -1,7 +1,7 @@
 using System.Collections;
 using System.Text;
 
-namespace OrleansKv.Client.Values;
+namespace OrleansKv.Client.Json.Values;
 
 internal sealed partial class ValueReader
 {

@@ -1,6 +1,6 @@
 using System.Reflection;
 
-namespace OrleansKv.Client.Values;
+namespace OrleansKv.Client.Json.Values;
 
 /// <summary>
 /// Deserializes a value, and then restores what the serializer skips: get-only collections and properties, private setters, read-only

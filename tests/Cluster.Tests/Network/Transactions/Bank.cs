@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net.Http.Json;
-using OrleansKv.Drill.Linearizability;
+using OrleansKv.Tool.Drill.Linearizability;
 
 namespace OrleansKv.Cluster.Network.Transactions;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
-using OrleansKv.Drill;
+using OrleansKv.Tool.Drill;
+using OrleansKv.Tool.Drill.Consensus;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Cluster.Network.Transactions;

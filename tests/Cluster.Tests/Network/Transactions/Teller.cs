@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
-using OrleansKv.Drill.Linearizability;
+using OrleansKv.Tool.Drill.Linearizability;
 
 namespace OrleansKv.Cluster.Network.Transactions;
 

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using OrleansKv.Cluster;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Ring;
 
@@ -17,7 +19,7 @@ public sealed class RingAgreementTests : IAsyncLifetime
         _kv = await KvTestCluster.StartAsync(3);
         foreach (var node in Nodes)
             await Eventually.TrueAsync(
-                () => Task.FromResult(!_kv.ServiceOf<AntiEntropy.RangeCompleteness>(node).IsUnsure), "it has lost no vote");
+                () => Task.FromResult(!_kv.ServiceOf<RangeCompleteness>(node).IsUnsure), "it has lost no vote");
         _state = State("Silo_0");
     }
 

@@ -1,5 +1,8 @@
 using OrleansKv.Handoff;
 using OrleansKv.Membership;
+using OrleansKv.Services.Rebalancing;
+using OrleansKv.Topology.Membership;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Ring;
 

@@ -1,3 +1,5 @@
+using OrleansKv.Services.Rebalancing;
+
 namespace OrleansKv.Ring;
 
 public sealed class PlanViewsTests

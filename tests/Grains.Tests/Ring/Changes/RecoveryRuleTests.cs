@@ -1,5 +1,9 @@
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Primitives.Catalog;
+using OrleansKv.Services.Rebalancing;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Ring;
 

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using OrleansKv.Services.Rebalancing;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Ring;
 

@@ -1,4 +1,7 @@
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Primitives.Rules;
+using OrleansKv.Services.Rebalancing;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Ring;
 

@@ -1,6 +1,9 @@
 using FsCheck;
 using FsCheck.Fluent;
-using OrleansKv.Coordination;
+using OrleansKv.Coordination.Catalog;
+using OrleansKv.Primitives.Rules;
+using OrleansKv.Services.Rebalancing;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Ring;
 

@@ -1,4 +1,5 @@
 using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 
 namespace OrleansKv.Storage.Files;
 

@@ -1,7 +1,8 @@
-using OrleansKv.AntiEntropy;
-using OrleansKv.DataTypes;
+using OrleansKv.Primitives;
+using OrleansKv.Primitives.Crdts;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Index.Engines;
 using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Storage.Index;

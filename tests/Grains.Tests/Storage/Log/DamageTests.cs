@@ -1,4 +1,5 @@
 using System.Text;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Storage.Log;
@@ -236,7 +237,7 @@ public sealed class DamageTests
             var pad = new byte[8];
             // At each of eight alignments, so that one of them is where a search looks.
             var copies = Enumerable.Range(0, 8).SelectMany(i => pad[..i].Concat(Convert.FromHexString(record)));
-            set = set with { Siblings = [version with { Content = Versioning.ValueChecksum.Create([.. "MARK"u8, .. copies], null) }] };
+            set = set with { Siblings = [version with { Content = ValueChecksum.Create([.. "MARK"u8, .. copies], null) }] };
             await range.WriteAsync(LogStores.Key(7), set);
             await range.PutAsync(LogStores.Key(8), "after");
         }

@@ -1,6 +1,6 @@
 using System.Globalization;
 using OrleansKv.Storage.Files;
-using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;

@@ -1,6 +1,6 @@
-using OrleansKv.Backup;
-using OrleansKv.Consensus;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
+using OrleansKv.Services.Backup;
 using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Storage.Log;

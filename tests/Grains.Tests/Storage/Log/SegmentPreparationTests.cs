@@ -1,3 +1,5 @@
+using OrleansKv.Storage.Files;
+
 namespace OrleansKv.Storage.Log;
 
 public sealed class SegmentPreparationTests
@@ -5,7 +7,7 @@ public sealed class SegmentPreparationTests
     [Fact]
     public async Task A_file_is_prepared_ahead_of_its_records_and_never_where_one_is()
     {
-        var directory = new Files.FakeDirectory();
+        var directory = new FakeDirectory();
         var pieces = new List<(long Offset, int Length)>();
         directory.BeforePrepare = (offset, length) =>
         {
@@ -24,7 +26,7 @@ public sealed class SegmentPreparationTests
     [Fact]
     public async Task A_batch_waits_for_a_piece_that_is_under_way_where_it_belongs()
     {
-        var directory = new Files.FakeDirectory();
+        var directory = new FakeDirectory();
         var gate = new TaskCompletionSource();
         directory.BeforePrepare = (_, _) => gate.Task;
         await using var store = await LogStores.OpenAsync(directory, new() { SegmentBytes = 4 << 20 });
@@ -42,7 +44,7 @@ public sealed class SegmentPreparationTests
     [Fact]
     public async Task A_piece_that_fails_is_the_last_one_and_harms_nothing()
     {
-        var directory = new Files.FakeDirectory();
+        var directory = new FakeDirectory();
         var tries = 0;
         directory.BeforePrepare = (_, _) => throw new IOException($"No piece {++tries}.");
         await using var store = await LogStores.OpenAsync(directory, new() { SegmentBytes = 4 << 20 });
@@ -56,7 +58,7 @@ public sealed class SegmentPreparationTests
     [Fact]
     public async Task A_store_that_syncs_later_prepares_nothing()
     {
-        var directory = new Files.FakeDirectory { BeforePrepare = static (_, _) => throw new InvalidOperationException("Prepared.") };
+        var directory = new FakeDirectory { BeforePrepare = static (_, _) => throw new InvalidOperationException("Prepared.") };
         await using var store = await LogStores.OpenAsync(directory, new() { SegmentBytes = 4 << 20, Fsync = FsyncPolicy.Never });
         await (await store.RangeAsync()).PutAsync(LogStores.Key(0), "not synced");
     }
@@ -64,7 +66,7 @@ public sealed class SegmentPreparationTests
     [Fact]
     public async Task Closing_waits_for_the_piece_under_way_so_that_the_file_stays_cut()
     {
-        var directory = new Files.FakeDirectory();
+        var directory = new FakeDirectory();
         var gate = new TaskCompletionSource();
         var store = await LogStores.OpenAsync(directory, new() { SegmentBytes = 4 << 20 });
         directory.BeforePrepare = (_, _) => gate.Task;

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
+using OrleansKv.Primitives.Telemetry;
 using OrleansKv.Storage.Files;
-using OrleansKv.Telemetry;
 
 namespace OrleansKv.Storage.Log;
 

@@ -1,4 +1,4 @@
-using OrleansKv.Consensus;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;
 

@@ -1,4 +1,4 @@
-using OrleansKv.Replicas;
+using OrleansKv.Services.Indexes;
 using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using OrleansKv.Consensus;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
 

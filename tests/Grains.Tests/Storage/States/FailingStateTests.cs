@@ -1,3 +1,4 @@
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Storage.Postgres;
 using OrleansKv.Versioning;
 

@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Storage;
 using OrleansKv.Cluster;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.States;

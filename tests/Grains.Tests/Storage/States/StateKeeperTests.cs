@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using OrleansKv.Versioning;
+using OrleansKv.Primitives.Versioning;
 
 namespace OrleansKv.Storage.States;
 

@@ -1,4 +1,4 @@
-using OrleansKv.Storage.Index;
+using OrleansKv.Storage.Index.Engines;
 
 namespace OrleansKv.Simulation.World.Disk;
 

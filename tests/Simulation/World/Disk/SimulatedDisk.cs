@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using OrleansKv.Storage.Files;
-using OrleansKv.Storage.Index;
-using OrleansKv.Versioning;
+using OrleansKv.Storage.Index.Engines;
 
 namespace OrleansKv.Simulation.World.Disk;
 

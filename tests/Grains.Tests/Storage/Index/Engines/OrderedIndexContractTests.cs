@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FsCheck;
 using FsCheck.Fluent;
+using OrleansKv.Storage.Index.Engines;
 using static OrleansKv.Storage.Index.TestRows;
 
 namespace OrleansKv.Storage.Index;

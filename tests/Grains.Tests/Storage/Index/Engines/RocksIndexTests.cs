@@ -1,4 +1,5 @@
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Index.Engines;
 using static OrleansKv.Storage.Index.TestRows;
 
 namespace OrleansKv.Storage.Index;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using OrleansKv.Storage.Index.Engines;
 
 namespace OrleansKv.Storage.Index;
 

@@ -1,3 +1,5 @@
+using OrleansKv.Storage.Index.Engines;
+
 namespace OrleansKv.Storage.Index;
 
 public sealed class WriteStallTests

@@ -1,7 +1,11 @@
 using System.Runtime.CompilerServices;
 using System.Text;
+using OrleansKv.Redis.Commands.Lua.Codecs;
+using OrleansKv.Redis.Commands.Lua.Compiler;
+using OrleansKv.Redis.Commands.Lua.Libraries;
+using OrleansKv.Redis.Commands.Lua.Values;
 
-namespace OrleansKv.Redis.Lua;
+namespace OrleansKv.Redis.Commands.Lua.Runtime;
 
 /// <summary>One run of a script. Runs share only compiled code and read-only libraries.</summary>
 internal sealed partial class LuaSandbox

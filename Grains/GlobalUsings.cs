@@ -1,0 +1,21 @@
+// What every layer may use: the most common contracts, and the lowest layer.
+global using OrleansKv.AntiEntropy;
+global using OrleansKv.Catalog;
+global using OrleansKv.Consensus;
+global using OrleansKv.Coordination;
+global using OrleansKv.DataTypes;
+global using OrleansKv.Membership;
+global using OrleansKv.Primitives;
+global using OrleansKv.Primitives.Catalog;
+global using OrleansKv.Primitives.Consensus;
+global using OrleansKv.Primitives.Crdts;
+global using OrleansKv.Primitives.Deletions;
+global using OrleansKv.Primitives.Pacing;
+global using OrleansKv.Primitives.Replication;
+global using OrleansKv.Primitives.Rules;
+global using OrleansKv.Primitives.Telemetry;
+global using OrleansKv.Primitives.Transactions;
+global using OrleansKv.Primitives.Versioning;
+global using OrleansKv.Replicas;
+global using OrleansKv.Ring;
+global using OrleansKv.Versioning;

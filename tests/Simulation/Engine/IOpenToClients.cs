@@ -1,0 +1,4 @@
+namespace OrleansKv.Coordination;
+
+/// <summary>Marks the grains that clients may call, as there.</summary>
+internal interface IOpenToClients;
