@@ -181,7 +181,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<AutomaticPlans>(
             provider, options.JoinDelay, provider.GetRequiredService<ILogger<RingGrain>>()));
         services.AddSingleton<PlanViews>().AddSingleton<BucketRaises>();
-        services.AddSingleton<RingFollower>().AddSingleton<PlanRequests>().AddSingleton<PlanFacts>().AddSingleton<NodeReports>();
+        services.AddSingleton<RingFollower>().AddSingleton<PlanRequests>().AddSingleton<PlanFacts>().AddSingleton<OwnReport>();
         services.AddSingleton<ScrubProgress>().AddSingleton<DamageRepair>().LogSparingly<ScrubGrain>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<TransferPace>(
             provider, options.AntiEntropy.MaxBatchKeys, options.AntiEntropy.MaxSlowdown, options.AntiEntropy.CallTimeout));

@@ -13,7 +13,7 @@ namespace OrleansKv.Hosting;
 /// never waits for another call's use of the store.
 /// </summary>
 internal sealed class RingGrain(
-    RingAgreement agreement, RingFollower follower, RingChanges changes, PlanRequests plans, PlanFacts facts, NodeReports reports,
+    RingAgreement agreement, RingFollower follower, RingChanges changes, PlanRequests plans, PlanFacts facts, OwnReport report,
     CatalogJobs catalog, Handshakes handshakes, NodeJournals journals, CoordinationOptions options, ILogger<RingGrain> logger)
     : PinnedGrain, IRingGrain, IRingAgreementGrain
 {
@@ -67,7 +67,7 @@ internal sealed class RingGrain(
 
     public ValueTask<MoveReport> GetMovesAsync() => facts.GetMovesAsync();
 
-    public ValueTask<NodeReport> GetReportAsync() => reports.GetAsync();
+    public ValueTask<NodeReport> GetReportAsync() => report.GetAsync();
 
     public async ValueTask<RingState> SyncAsync(RingState state)
     {

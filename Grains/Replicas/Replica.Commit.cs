@@ -136,8 +136,11 @@ internal sealed partial class Replica
             return;
         }
 
-        var dots = set.Siblings.Select(static sibling => sibling.Dot);
-        Invariants.Assert(dots.Zip(dots.Skip(1)).All(static pair => pair.First.CompareTo(pair.Second) < 0), "Siblings are sorted by dot.");
-        Invariants.Assert(dots.All(set.Context.Contains), "The context of a set covers each of its siblings.");
+        // A plain loop, because the request budgets count what this allocates.
+        for (var i = 0; i < set.Siblings.Length; i++)
+        {
+            Invariants.Assert(i == 0 || set.Siblings[i - 1].Dot.CompareTo(set.Siblings[i].Dot) < 0, "Siblings are sorted by dot.");
+            Invariants.Assert(set.Context.Contains(set.Siblings[i].Dot), "The context of a set covers each of its siblings.");
+        }
     }
 }

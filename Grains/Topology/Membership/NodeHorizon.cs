@@ -123,6 +123,7 @@ internal sealed class NodeHorizon(
 
     private void Reach(ReapHorizon horizon)
     {
+        Invariants.Assert(horizon.Number >= _state.Reached.Number, "The reached horizon never falls.");
         var wasBehind = _state.IsBehind;
         _state = _state with { Reached = horizon };
         // A node that joins was no member when an earlier ring's horizon was promised, and peers hear of that one by one.

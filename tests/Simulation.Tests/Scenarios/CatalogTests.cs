@@ -100,13 +100,16 @@ public sealed class CatalogTests
     [Fact]
     public Task A_node_that_is_about_to_get_its_catalog_shows_the_level_of_its_cluster() => Scenario.RunAsync(3, static cluster =>
     {
-        var (empty, split) = (cluster.Nodes[0], cluster.LinksAround(static node => node == 0));
-        empty.Kill();
-        empty.Wipe();
-        split.ForEach(static link => link.Cut());
-        cluster.Run(empty.EnsureRunningAsync);
-        split.ForEach(static link => link.Mend());
-        Assert.False(empty.Service<NodeCatalog>().Known.IsCompleted);
+        foreach (var node in cluster.Nodes)
+        {
+            node.Kill();
+            node.Wipe();
+        }
+
+        // The first founder cannot tell that the cluster is new until another one answers.
+        cluster.Run(cluster.Nodes[0].EnsureRunningAsync);
+        cluster.Run(() => Task.WhenAll(cluster.Nodes.Skip(1).Select(static node => node.EnsureRunningAsync())));
+        Assert.False(cluster.Nodes[0].Service<NodeCatalog>().Known.IsCompleted);
 
         Assert.Equal(FeatureLevel.Latest, cluster.At(0, static node => Grain<IClusterGrain>(node).GetNodesAsync()).ClusterLevel);
     });

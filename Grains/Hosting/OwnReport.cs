@@ -11,7 +11,7 @@ using OrleansKv.Traffic;
 namespace OrleansKv.Hosting;
 
 /// <summary>Gathers what a node says of itself in <c>kv status</c>.</summary>
-internal sealed class NodeReports(
+internal sealed class OwnReport(
     Peers peers, HintTable hints, ReadRepair readRepair, WorkUnderWay requests, INodeStore store, NodeMemory memory, ScrubProgress scrub,
     RecentOverload overload, IRefusedCommands? redis = null)
 {
