@@ -106,7 +106,15 @@ internal sealed record BackupPageHead(
     /// <summary>Why the cut cannot be read, so that another is needed; null if it can.</summary>
     [Id(6)]
     public string? Void { get; init; }
+
+    /// <summary>The states of transaction tables by which a page of a cut has decided its intents. Null from release 0.3.0.</summary>
+    [Id(7)]
+    public ImmutableArray<TableBallot>? Tables { get; init; }
 }
+
+/// <summary>Names one state of a transaction table.</summary>
+[GenerateSerializer, Immutable, Alias("kv.TableBallot")]
+internal sealed record TableBallot([property: Id(0)] ObjectKey Table, [property: Id(1)] long Ballot);
 
 /// <summary>All that a replica holds from the first hash of the request up to <paramref name="Last"/>.</summary>
 /// <param name="Status">Whether it could be read.</param>

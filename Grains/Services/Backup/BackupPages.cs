@@ -70,7 +70,8 @@ internal sealed class BackupPages(
             else undecided.Add(key);
         }
 
-        return PageOf(page, [.. undecided]);
+        var ballots = tables.Select(static each => new TableBallot(each.Key, RegisterRecords.BallotOf(each.Value ?? VersionSet.Empty)));
+        return PageOf(page, [.. undecided], [.. ballots]);
     }
 
     /// <summary>Null if the page has a register state that is not known to be chosen.</summary>
@@ -140,7 +141,7 @@ internal sealed class BackupPages(
         }
     }
 
-    private static BackupPage PageOf(MergedPage page, ImmutableArray<ObjectKey> unsure)
+    private static BackupPage PageOf(MergedPage page, ImmutableArray<ObjectKey> unsure, ImmutableArray<TableBallot>? tables = null)
     {
         var records =
             page.Records.ConvertAll(static each => new KeyVersions(each.Record.Key, each.Record.Set.WithoutIntent().WithoutReceipts()));
@@ -152,7 +153,8 @@ internal sealed class BackupPages(
         }
 
         var next = page.Last == ulong.MaxValue ? (ulong?)null : page.Last + 1;
-        return new(null, new(records.Count, next, page.Gaps, page.Warnings, page.Incomplete) { Unsure = unsure }, packed);
+        var head = new BackupPageHead(records.Count, next, page.Gaps, page.Warnings, page.Incomplete) { Unsure = unsure, Tables = tables };
+        return new(null, head, packed);
     }
 
     /// <summary>It names the key, so it is for the administrator's answer and never for a log.</summary>

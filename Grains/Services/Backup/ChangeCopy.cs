@@ -6,8 +6,8 @@
 // 2. A named key stays to be copied until a record of it is written that is sure: a register must be chosen, and its transaction decided.
 // 3. Each linearizable key that is still to be copied at the cut is read as it was at the cut. The others have not changed since their
 //    copy. Keys of other buckets are read as they are then.
-// 4. A transaction's writes are all in the backup if its table had the commit at the cut, and otherwise none is. The next increment reads
-//    the keys of undecided transactions again.
+// 4. A transaction's writes are all in the backup if its table had the commit at the cut, and otherwise none is. So all pages of a cut
+//    must have read the same state of each table. The next increment reads the keys of undecided transactions again.
 // 5. A later record of a key replaces the earlier ones. So a cut that fails is simply made again, and its records do no harm.
 
 using OrleansKv.Backup;
@@ -62,6 +62,9 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
 
     private readonly Lock _lock = new();
     private readonly HashSet<ObjectKey> _names = [];
+
+    /// <summary>The ballot of each transaction table that the pages of the present cut have read.</summary>
+    private readonly Dictionary<ObjectKey, long> _tables = [];
     private HistoryCursor _cursor = null!;
     private long _catalog = source.Catalog.Version;
     private long _renewedAt;
@@ -159,6 +162,7 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
         if (reply.Status == HistoryStatus.Ok)
         {
             var catalog = CatalogState.Empty.Apply(made.Source!.Catalog);
+            _tables.Clear();
             reply = await CollectAsync(made.Cut, cancellationToken);
             var names = _names.ToLookup(key => catalog.EntryOf(key.Bucket).Properties?.Consistency == Consistency.Linearizable);
             if (reply.Status == HistoryStatus.Ok) reply = await CopyAsync([.. names[true]], made.Cut, takesGaps, cancellationToken);
@@ -224,6 +228,7 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
             var cursor = new BackupCursor(source.Catalog.Cluster, _catalog, range) { Keys = [.. keys], Cut = cut };
             var (head, records) = await calls.ReadAsync(cursor, cancellationToken);
             if ((head.Void ?? (takesGaps ? null : head.Gaps.FirstOrDefault())) is { } reason) return reason;
+            if (!AgreesOnTables(head)) return "A node that alone knew of a commit at that moment has stopped answering.";
             var read = keys.TakeWhile(key => !(KeyHash.Of(key) >= head.Next)).ToList();
             // With a gap, an earlier record may be the best that there is.
             var gone = head.Gaps.IsEmpty ? read.Except(records.Select(static each => each.Key)) : [];
@@ -233,6 +238,16 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// A commit that only a minority had at the cut is seen by some quorums and not by others. Pages may be served by different nodes, so
+    /// only their reader can tell.
+    /// </summary>
+    private bool AgreesOnTables(BackupPageHead head)
+    {
+        lock (_lock)
+            return (head.Tables ?? []).All(each => _tables.TryAdd(each.Table, each.Ballot) || _tables[each.Table] == each.Ballot);
     }
 
     private async Task<HistoryReply> RenewLeaseAsync(CancellationToken cancellationToken)

@@ -2,11 +2,13 @@ using OrleansKv.Backup;
 using OrleansKv.Coordination;
 using OrleansKv.Deletions;
 using OrleansKv.Primitives.Deletions;
+using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Services.Backup;
 using OrleansKv.Services.Changes.Journals;
 using OrleansKv.Simulation.Backups;
+using OrleansKv.Transactions;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;
 
@@ -208,6 +210,45 @@ public sealed class RestorePointTests
         }
 
         Assert.Equal(FeedSteps.Keys(1, 19), KeysOf(Take(kv, backup)));
+    });
+
+    /// <summary>
+    /// At some of the cuts, the commit is still on its way to slow disks. It arrives between two pages, or the one node that has it dies.
+    /// </summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task A_transaction_is_in_a_point_whole_or_not_at_all_wherever_the_cut_falls(bool losesNode) => Scenario.RunAsync(3, kv =>
+    {
+        var (feed, _) = Begin(kv);
+        var backup = kv.NewBackup(isRepository: true, door: kv.Nodes[0]);
+        Take(kv, backup);
+        foreach (var node in kv.Nodes.Take(losesNode ? 2 : 3)) node.Disk.SyncTime = TimeSpan.FromMilliseconds(60);
+        backup.AfterChanges = () =>
+        {
+            if (losesNode && kv.Nodes[2].IsRunning) kv.Nodes[2].Kill();
+            return kv.DelayAsync(TimeSpan.FromMilliseconds(30));
+        };
+        var (door, outcomes) = (kv.Nodes[0], new HashSet<bool>());
+        for (byte round = 2; round < 50; round++)
+        {
+            var request = new TransactionRequest(
+                [.. FeedSteps.Keys(0, 20).Select(key => new TransactionOperation(TransactionAction.Put, ("b", key)) { Value = [round] })]);
+            Task<TransactionResult>? running = null;
+            backup.BeforeCut = () =>
+            {
+                running ??= door.Process!.Run(
+                    () => door.Service<IGrainFactory>().GetGrain<ITransactionGrain>(0).TransactAsync(request, default).AsTask());
+                return kv.DelayAsync(TimeSpan.FromMilliseconds(10 * round));
+            };
+
+            var values = Take(kv, backup).Sets.Values.Select(static set => RegisterRecords.ProposalOf(set)!.Content.Value[0]);
+            outcomes.Add(Assert.Single(values.Distinct()) == round);
+            kv.Run(async () => Assert.Null((await running!).Error));
+            if (losesNode) feed.Restart(2);
+        }
+
+        Assert.Equal([false, true], outcomes.Order());
     });
 
     private static (FeedSteps Feed, SimulatedBackup Backup) Begin(Scenario kv)

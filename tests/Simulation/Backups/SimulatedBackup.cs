@@ -37,7 +37,7 @@ internal sealed class SimulatedBackup(SimulatedWorld world, Random random, bool 
     /// <summary>Runs after each page of changes.</summary>
     public Func<Task>? AfterChanges { get; set; }
 
-    public Func<Task>? BeforeCut { get; init; }
+    public Func<Task>? BeforeCut { get; set; }
 
     /// <summary>Why the last attempt at an increment or a point has failed.</summary>
     public NoMomentException? Failure { get; private set; }
