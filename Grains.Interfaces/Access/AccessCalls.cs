@@ -25,7 +25,7 @@ public interface IAccessGrain : IGrainWithIntegerKey
 }
 
 /// <summary>The same grain, for the limits of keys.</summary>
-[Alias("kv.IKeyLimitsGrain")]
+[Alias("kv.IKeyLimitsGrain"), DefaultGrainType("access")]
 internal interface IKeyLimitsGrain : IGrainWithIntegerKey
 {
     /// <summary>Replaces a key's limits. All nodes that can be reached know them when this returns.</summary>

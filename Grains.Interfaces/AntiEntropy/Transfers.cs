@@ -4,7 +4,7 @@ using OrleansKv.Handoff;
 namespace OrleansKv.Transfer;
 
 /// <summary>A vnode's calls for bulk transfers. Key: <c>range@node</c>.</summary>
-[Alias("kv.IReplicaTransferGrain")]
+[Alias("kv.IReplicaTransferGrain"), DefaultGrainType("keyrange")]
 internal interface IReplicaTransferGrain : IGrainWithStringKey
 {
     /// <summary><see cref="IReplicaExchangeGrain.FetchAsync"/>, with the records in <see cref="FetchReply.Packed"/>.</summary>
@@ -65,7 +65,7 @@ internal sealed record TransferStatus(
     [property: Id(7)] bool HandingOver);
 
 /// <summary>Sets the pace of all nodes. The grain of <see cref="IRepairGrain"/> has it.</summary>
-[Alias("kv.IPaceGrain")]
+[Alias("kv.IPaceGrain"), DefaultGrainType("repair")]
 internal interface IPaceGrain : IGrainWithIntegerKey
 {
     /// <summary>Fixes the pace at 1 to 100 percent, or makes it automatic with null. Returns the nodes that did not take it.</summary>
@@ -74,7 +74,7 @@ internal interface IPaceGrain : IGrainWithIntegerKey
 }
 
 /// <summary>Sets the pace of one node, until it restarts. The grain of <see cref="IAntiEntropyGrain"/> has it.</summary>
-[Alias("kv.INodePaceGrain")]
+[Alias("kv.INodePaceGrain"), DefaultGrainType("antientropy")]
 internal interface INodePaceGrain : IGrainWithStringKey
 {
     [Alias("SetPace")]

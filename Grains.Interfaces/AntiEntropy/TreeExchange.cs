@@ -6,7 +6,7 @@ namespace OrleansKv.AntiEntropy;
 /// A vnode's side of an exchange with another home replica of its range. Key: <c>range@node</c>, see <see cref="KeyRangeId"/>. Every call may be
 /// made at any time, in any order and again: an exchange leaves nothing behind on the replica but what it repaired.
 /// </summary>
-[Alias("kv.IReplicaExchangeGrain")]
+[Alias("kv.IReplicaExchangeGrain"), DefaultGrainType("keyrange")]
 internal interface IReplicaExchangeGrain : IGrainWithStringKey
 {
     /// <summary>Returns the root of the replica's tree.</summary>

@@ -21,7 +21,7 @@ internal interface IBackupGrain : IGrainWithIntegerKey
 }
 
 /// <summary>A replica, as a backup reads it.</summary>
-[Alias("kv.IReplicaBackupGrain")]
+[Alias("kv.IReplicaBackupGrain"), DefaultGrainType("keyrange")]
 internal interface IReplicaBackupGrain : IGrainWithStringKey
 {
     /// <summary>The first records between two key hashes, both included: of one bucket, or of all.</summary>

@@ -17,7 +17,7 @@ public interface IRestoreGrain : IGrainWithIntegerKey
 }
 
 /// <summary>The same grain, step by step. Every step is safe to repeat.</summary>
-[Alias("kv.IRestoreStepGrain")]
+[Alias("kv.IRestoreStepGrain"), DefaultGrainType("restore")]
 internal interface IRestoreStepGrain : IGrainWithIntegerKey
 {
     [Alias("Run"), ResponseTimeout("00:01:00"), AllowClients(AccessNeed.AdministerCluster)]

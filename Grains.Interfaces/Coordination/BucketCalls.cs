@@ -3,7 +3,7 @@ using OrleansKv.Access;
 namespace OrleansKv.Coordination;
 
 /// <summary>Changes a bucket's properties atomically. The same grain as <see cref="ICoordinatorGrain"/>.</summary>
-[Alias("kv.IBucketGrain")]
+[Alias("kv.IBucketGrain"), DefaultGrainType("coordinator")]
 internal interface IBucketGrain : IGrainWithIntegerKey
 {
     [Alias("Change"), AllowClients(AccessNeed.AdministerBucket)]

@@ -4,7 +4,7 @@ using OrleansKv.Access;
 namespace OrleansKv.Coordination;
 
 /// <summary>The coordinator's bulk writes, for front doors.</summary>
-[Alias("kv.IBulkGrain")]
+[Alias("kv.IBulkGrain"), DefaultGrainType("coordinator")]
 internal interface IBulkGrain : IGrainWithIntegerKey
 {
     /// <summary>Writes many keys of one bucket, in any order. Each put succeeds or fails by itself.</summary>

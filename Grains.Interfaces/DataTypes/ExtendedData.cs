@@ -3,7 +3,7 @@ using OrleansKv.Access;
 namespace OrleansKv.DataTypes;
 
 /// <summary>Expiry and partial reads. The same grain as <see cref="IDataGrain"/>.</summary>
-[Alias("kv.IExtendedDataGrain")]
+[Alias("kv.IExtendedDataGrain"), DefaultGrainType("data")]
 internal interface IExtendedDataGrain : IGrainWithIntegerKey
 {
     /// <summary>Carries out an operation that has a <see cref="DataUpdate.Ttl"/>.</summary>

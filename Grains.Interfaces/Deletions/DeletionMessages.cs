@@ -3,7 +3,7 @@ using OrleansKv.Access;
 namespace OrleansKv.Deletions;
 
 /// <summary>Empties buckets, deletes prefixes and drops buckets. A stateless worker. Refusals and failures are results.</summary>
-[Alias("kv.IDeletionGrain")]
+[Alias("kv.IDeletionGrain"), DefaultGrainType("cluster")]
 internal interface IDeletionGrain : IGrainWithIntegerKey
 {
     /// <summary>Returns once a majority of the nodes has stored the deletion. A repeat also deletes what was written in between.</summary>

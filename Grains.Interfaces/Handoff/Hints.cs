@@ -17,7 +17,7 @@ public sealed record HintsView(
     [property: Id(5)] long Dropped);
 
 /// <summary>A vnode's side of handing over what its node is no home of. Key: <c>range@node</c>, see <see cref="KeyRangeId"/>.</summary>
-[Alias("kv.IReplicaHandOverGrain")]
+[Alias("kv.IReplicaHandOverGrain"), DefaultGrainType("keyrange")]
 internal interface IReplicaHandOverGrain : IGrainWithStringKey
 {
     /// <summary>Removes keys that all their home replicas have, unless they were written since, or have a hint; returns how many.</summary>

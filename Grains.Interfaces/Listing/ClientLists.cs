@@ -69,7 +69,7 @@ public sealed record ListedKey(
 }
 
 /// <summary>A replica's side of listings. Key: as for <see cref="IKeyRangeGrain"/>.</summary>
-[Alias("kv.IReplicaListGrain")]
+[Alias("kv.IReplicaListGrain"), DefaultGrainType("keyrange")]
 internal interface IReplicaListGrain : IGrainWithStringKey
 {
     /// <summary>The keys of a bucket that the replica holds, deleted ones included, in the order of their names.</summary>
@@ -108,7 +108,7 @@ internal interface INodeListGrain : IGrainWithStringKey
 }
 
 /// <summary>Tells which of a node's replicas are worth a call. Key: the node's name; pinned to it.</summary>
-[Alias("kv.INodeRangesGrain")]
+[Alias("kv.INodeRangesGrain"), DefaultGrainType("nodelist")]
 internal interface INodeRangesGrain : IGrainWithStringKey
 {
     /// <summary>The key ranges in which the node holds keys, deleted ones included; null if it has another ring.</summary>

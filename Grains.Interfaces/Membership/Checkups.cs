@@ -24,7 +24,7 @@ internal interface ICheckupGrain : IGrainWithStringKey
 }
 
 /// <summary>The same grain as <see cref="IGossipGrain"/>, for news that cannot wait for a round. A node calls its own.</summary>
-[Alias("kv.IGossipNewsGrain")]
+[Alias("kv.IGossipNewsGrain"), DefaultGrainType("gossip")]
 internal interface IGossipNewsGrain : IGrainWithStringKey
 {
     /// <summary>Sets the node's condition, and returns its new record.</summary>

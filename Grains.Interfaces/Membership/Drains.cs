@@ -3,7 +3,7 @@ using OrleansKv.Access;
 namespace OrleansKv.Membership;
 
 /// <summary>The same grain as <see cref="IClusterGrain"/>.</summary>
-[Alias("kv.IDrainGrain")]
+[Alias("kv.IDrainGrain"), DefaultGrainType("cluster")]
 internal interface IDrainGrain : IGrainWithIntegerKey
 {
     /// <summary>Has any node leave its roles to the others, or undoes that. Repeating it is harmless.</summary>

@@ -3,7 +3,7 @@ using OrleansKv.Access;
 namespace OrleansKv.Membership;
 
 /// <summary>The same grain as <see cref="IClusterGrain"/>.</summary>
-[Alias("kv.IHealthGrain")]
+[Alias("kv.IHealthGrain"), DefaultGrainType("cluster")]
 internal interface IHealthGrain : IGrainWithIntegerKey
 {
     /// <summary>Answers from the failure detector, without a call to another node.</summary>

@@ -13,7 +13,7 @@ internal sealed record ReapHorizon([property: Id(0)] long Number, [property: Id(
 }
 
 /// <summary>A node's part in advancing the horizon. Key: the node's name; pinned to it.</summary>
-[Alias("kv.IReapHorizonGrain")]
+[Alias("kv.IReapHorizonGrain"), DefaultGrainType("reap")]
 internal interface IReapHorizonGrain : IGrainWithStringKey
 {
     /// <summary>Stores the next number, and the horizon that the caller knows. False if the node cannot, or is old.</summary>

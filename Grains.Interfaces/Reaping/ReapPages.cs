@@ -1,7 +1,7 @@
 namespace OrleansKv.Reaping;
 
 /// <summary>What a range's first home replica asks of the others while it reaps. Key: see <see cref="KeyRangeId"/>.</summary>
-[Alias("kv.IReapPageGrain")]
+[Alias("kv.IReapPageGrain"), DefaultGrainType("keyrange")]
 internal interface IReapPageGrain : IGrainWithStringKey
 {
     /// <summary>Compares a page of dead keys with what the replica holds.</summary>

@@ -1,7 +1,7 @@
 namespace OrleansKv.Reaping;
 
 /// <summary>Asks all nodes on behalf of the rounds of other nodes. Key: the node's name; pinned to it.</summary>
-[Alias("kv.IReapSurveyGrain")]
+[Alias("kv.IReapSurveyGrain"), DefaultGrainType("reap")]
 internal interface IReapSurveyGrain : IGrainWithStringKey
 {
     /// <summary>A survey that begins after this call has arrived; null if the node has another ring.</summary>

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 namespace OrleansKv.Redis;
 
 /// <summary>The coordinator's Redis commands. Closed to clients: the node's listener calls it, and has checked the rights.</summary>
-[Alias("kv.IRedisGrain")]
+[Alias("kv.IRedisGrain"), DefaultGrainType("coordinator")]
 internal interface IRedisGrain : IGrainWithIntegerKey
 {
     /// <summary>Runs commands on one key of a linearizable bucket, as one atomic step and at most once.</summary>

@@ -3,7 +3,7 @@ using OrleansKv.Access;
 namespace OrleansKv.Ring;
 
 /// <summary>Gives up dead nodes although that may lose writes. The grain of <see cref="IPlanGrain"/> has it.</summary>
-[Alias("kv.IRecoveryGrain")]
+[Alias("kv.IRecoveryGrain"), DefaultGrainType("plan")]
 internal interface IRecoveryGrain : IGrainWithIntegerKey
 {
     /// <summary>Without names, shows what a recovery would do. With the names of exactly the absent members, gives those up.</summary>

@@ -4,7 +4,7 @@ using OrleansKv.Access;
 namespace OrleansKv.Ring;
 
 /// <summary>A node's part in the agreement on the ring: the same grain as <see cref="IRingGrain"/>, as other nodes call it. Key: the node's name; pinned to it.</summary>
-[Alias("kv.IRingAgreementGrain")]
+[Alias("kv.IRingAgreementGrain"), DefaultGrainType("ring")]
 internal interface IRingAgreementGrain : IGrainWithStringKey
 {
     /// <summary>The newest state that the node knows. It takes the given one, where that is newer.</summary>

@@ -5,7 +5,7 @@ namespace OrleansKv.Transactions;
 
 /// <summary>The coordinator's transactions, on keys of linearizable buckets.</summary>
 /// <remarks>Orleans takes every class with this interface for a grain, so the default must be named.</remarks>
-[Alias("kv.ITransactionGrain"), Orleans.Metadata.DefaultGrainType("coordinator")]
+[Alias("kv.ITransactionGrain"), DefaultGrainType("coordinator")]
 internal interface ITransactionGrain : IGrainWithIntegerKey
 {
     /// <summary>Runs all operations or none, strictly serializable. Refusals and failures are results.</summary>

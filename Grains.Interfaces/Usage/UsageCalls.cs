@@ -3,7 +3,7 @@ using OrleansKv.Access;
 namespace OrleansKv.Usage;
 
 /// <summary>Tells clients how much buckets hold. The same grain as <see cref="IClusterGrain"/>.</summary>
-[Alias("kv.IUsageGrain")]
+[Alias("kv.IUsageGrain"), DefaultGrainType("cluster")]
 internal interface IUsageGrain : IGrainWithIntegerKey
 {
     [Alias("Get"), AllowClients(AccessNeed.List)]
