@@ -21,8 +21,7 @@ export async function readVersions(bucket, key, signal) {
     const { siblings } = await bodyOf(response, 'json');
     return {
       context,
-      // The browser's clock may be far ahead, which would end the value's life at once.
-      clockOffset: Date.parse(response.headers.get('Date')) - Date.now() || 0,
+      clockOffset: clockOffsetOf(response),
       versions: siblings.map(({ value, ...sibling }) => ({ ...sibling, bytes: Uint8Array.from(atob(value), each => each.charCodeAt(0)) })),
     };
   }
@@ -49,6 +48,15 @@ export async function readVersions(bucket, key, signal) {
 
 /** Where the key's replicas are, and what each holds. */
 export const locate = (bucket, key, signal) => json(`v1/cluster/locate/${encodeURIComponent(bucket)}/${keySegment(key)}`, { signal });
+
+/**
+ * The browser's clock may be far ahead, which would end a value's life at once. The Date header has whole seconds and is renewed once a
+ * second, so a smaller difference than two seconds shows no wrong clock.
+ */
+function clockOffsetOf(response) {
+  const offset = Date.parse(response.headers.get('Date')) - Date.now();
+  return Math.abs(offset) > 2000 ? offset : 0;
+}
 
 /** Puts one value in the place of the versions that a read has shown. It lives as long as the one of them that lives longest. */
 export async function replaceVersions(bucket, key, { versions, context, clockOffset }, bytes, contentType) {
