@@ -120,7 +120,9 @@ public sealed partial class RestoreRecoveryTests(RestoreCluster cluster) : IClas
         await using var locked = await StartAsync(new UpSettings(1, 0, data.Settings) { HasKeys = true });
         await KvAsync(locked, "keys add shop --read other");
         Assert.Contains($"is called 'shop-{shop.Groups[1]}'", await KvAsync(locked, $"restore {backup} --access-keys"));
-        foreach (var key in new[] { shop.Value, old.Key!, locked.Key! }) await AnswersAsync(locked, 200, key);
+        foreach (var key in new[] { shop.Value, locked.Key! }) await AnswersAsync(locked, 200, key);
+        // The backup's configured key is in no node's settings here.
+        await AnswersAsync(locked, 401, old.Key);
         await locked.SucceedAsync($"DELETE /v1/keys/{shop.Groups[1]}");
         Assert.Contains("stays revoked", await KvAsync(locked, $"restore {backup} --access-keys"));
         await AnswersAsync(locked, 401, shop.Value);
