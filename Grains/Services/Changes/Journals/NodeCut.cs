@@ -48,10 +48,11 @@ internal sealed class NodeCut(Guid id, CutState state, RingSnapshot ring, Catalo
     /// <summary>A key that has no kept state had not changed when it was read.</summary>
     public VersionSet? StateOf(ObjectKey key, VersionSet read)
     {
+        var state = journal.IsClosed ? null : _before.TryGetValue(key, out var before) ? before : _bytes > 2 * MaxBytes ? null : read;
         // The history does not name transaction tables, so nobody has waited for a commit that was in flight at the cut. The state before
         // it and the one after it are both valid, but all pages must get the same.
-        if (RegisterRecords.IsInternal(key.Bucket)) Keep(key, read);
-        return journal.IsClosed ? null : _before.TryGetValue(key, out var before) ? before : _bytes > 2 * MaxBytes ? null : read;
+        if (RegisterRecords.IsInternal(key.Bucket)) _before.TryAdd(key, state);
+        return state;
     }
 }
 
