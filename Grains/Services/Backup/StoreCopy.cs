@@ -82,9 +82,12 @@ internal sealed class StoreCopy(string source, string target)
     {
         do _newest = TakeClosed();
         while (!TryTakeWritten(_newest));
-        // If the backup is copied over the node's files, the node notices it by this one.
-        File.WriteAllBytes(Path.Combine(target, SystemStoreDirectory.LockName), []);
-        AddCopied(SystemStoreDirectory.LockName);
+        // If the backup is copied over the node's files, the node notices it by these.
+        foreach (var name in (string[])[SystemStoreDirectory.LockName, FileStamps.Name])
+        {
+            File.WriteAllBytes(Path.Combine(target, name), []);
+            AddCopied(name);
+        }
     }
 
     /// <summary>Makes the copy durable.</summary>

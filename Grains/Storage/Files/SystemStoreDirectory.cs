@@ -19,6 +19,9 @@ internal sealed class SystemStoreDirectory : IStoreDirectory
     /// <summary>The files that were opened since the lock was taken.</summary>
     private volatile HeldFiles? _held;
 
+    /// <summary>The name under which the latest file was made.</summary>
+    private volatile string? _created;
+
     /// <summary>Names a directory; nothing is touched yet.</summary>
     /// <param name="path">The directory's path.</param>
     /// <param name="isReadOnly">Whether files are opened for reading alone, as those of a backup may have to be.</param>
@@ -44,6 +47,7 @@ internal sealed class SystemStoreDirectory : IStoreDirectory
     public async ValueTask<IStoreFile> CreateAsync(string name, long length) => await BlockingCalls.RunAsync(() =>
     {
         _held?.Release(name);
+        _created = name;
         var handle = Preallocate(PathOf(name), length);
         try
         {
@@ -68,12 +72,8 @@ internal sealed class SystemStoreDirectory : IStoreDirectory
     });
 
     /// <inheritdoc/>
-    public async ValueTask<uint> GetStampAsync(string name) => await BlockingCalls.RunAsync(() =>
-    {
-        // A copy over the existing files keeps their inodes. But it changes the lock file, which the store never writes.
-        byte[] identity = [.. IdentityOf(name, withLastChange: false), .. IdentityOf(LockName, withLastChange: true)];
-        return Math.Max(1, Crc32C.Append(uint.MaxValue, identity));
-    });
+    public async ValueTask<uint> GetStampAsync(string name) => await BlockingCalls.RunAsync(
+        () => new FileStamps(_path, isReadOnly: _access == FileAccess.Read).Of(name, isNew: name == _created));
 
     /// <inheritdoc/>
     public async ValueTask DeleteAsync(string name) => await BlockingCalls.RunAsync(() =>
@@ -117,7 +117,7 @@ internal sealed class SystemStoreDirectory : IStoreDirectory
     async ValueTask IStoreDirectory.CheckFilesAsync(bool all) =>
         await BlockingCalls.RunAsync((Held: _held, All: all), static check => check.Held?.Check(check.All));
 
-    /// <summary>A file that exists keeps its mode: a change of the lock's would make the store take itself for a copy.</summary>
+    /// <summary>A file that exists keeps its mode.</summary>
     private static FileStream OpenPrivate(string path, FileShare share)
     {
         var options = new FileStreamOptions { Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = share, BufferSize = 0 };
@@ -147,14 +147,6 @@ internal sealed class SystemStoreDirectory : IStoreDirectory
     /// <summary>EWOULDBLOCK: 11 on Linux, 35 on macOS; a sharing or lock violation on Windows.</summary>
     private static bool IsTaken(IOException exception) =>
         (exception.HResult & 0xFFFF) is var error && (OperatingSystem.IsWindows() ? error is 32 or 33 : error == (OperatingSystem.IsLinux() ? 11 : 35));
-
-    private byte[] IdentityOf(string name, bool withLastChange)
-    {
-        // In struct statx: the inode, then the times of birth and of the last change. No copy can set them.
-        if (Posix.StatusOf(PathOf(name), followLinks: true) is { } status)
-            return [.. status[32..40], .. status[80..(withLastChange ? 112 : 96)]];
-        return withLastChange ? BitConverter.GetBytes(File.GetCreationTimeUtc(PathOf(name)).Ticks) : [];
-    }
 
     private string PathOf(string name) => Path.Combine(_path, name);
 }

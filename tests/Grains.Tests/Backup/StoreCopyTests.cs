@@ -69,7 +69,7 @@ public sealed class StoreCopyTests : IDisposable
         await File.WriteAllTextAsync(Path.Combine(source, Snapshot), "OKVSSNAP");
         new StoreCopy(source, target).TakeAll();
         Assert.False((await LogStoreCheck.RunAsync(new SystemStoreDirectory(target))).IsDamaged);
-        Assert.Equal("0000000001.log lock", string.Join(' ', Directory.GetFileSystemEntries(target).Select(Path.GetFileName).Order()));
+        Assert.Equal("0000000001.log lock stamp", string.Join(' ', Directory.GetFileSystemEntries(target).Select(Path.GetFileName).Order()));
 
         File.Copy(Path.Combine(source, Snapshot), Path.Combine(target, Snapshot));
         Assert.Equal("v", Assert.Single(await ReadAsync(target)).Value);

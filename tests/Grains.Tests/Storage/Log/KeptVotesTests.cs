@@ -32,7 +32,16 @@ public sealed class KeptVotesTests : IDisposable
     [Theory]
     [InlineData("true", false)]
     [InlineData("mv data moved && ln -s moved data", false)]
+    [InlineData("chmod -R g+r data", false)]
+    [InlineData("chown -R $(id -u):$(id -g) data", false)]
+    [InlineData("touch data/*", false)]
+    [InlineData("cp -al data links", false)]
+    // As the directory of a release that kept no such file.
+    [InlineData("rm data/stamp", false)]
     [InlineData("rm -r data && mv copy data", true)]
+    [InlineData("cp -a data same && cp -a same/. data", true)]
+    [InlineData("cp -a copy/. data && chmod -R g+r data", true)]
+    [InlineData("tar -cf copy.tar -C copy . && tar -xf copy.tar -C data", true)]
     [InlineData("cp -a copy/. data", true)]
     [InlineData("rm data/*.log && cp -a copy/*.log data", true)]
     [InlineData("rm -r data && mv backup data", true)]
@@ -53,8 +62,23 @@ public sealed class KeptVotesTests : IDisposable
         var second = await LogStores.OpenAsync(directory);
         await second.DisposeAsync();
         Assert.Equal(isCopy, second.Origin != first.Origin);
+        await RunAsync("chmod -R u+r data");
         await using var third = await LogStores.OpenAsync(directory);
         Assert.Equal(second.Origin, third.Origin);
+    }
+
+    [Fact]
+    public async Task A_release_without_the_stamp_file_takes_no_earlier_chmod_for_a_copy()
+    {
+        var directory = new SystemStoreDirectory(Path.Combine(_root.FullName, "data"));
+        var origins = new HashSet<string>();
+        foreach (var command in (string[])["chmod 640 data/lock", "rm data/stamp", "true"])
+        {
+            await using (var store = await LogStores.OpenAsync(directory)) origins.Add(store.Origin);
+            await RunAsync(command);
+        }
+
+        Assert.Single(origins);
     }
 
     private Task<string> RunAsync(string command) => new ChildProgram("sh", "-c", command) { Directory = _root.FullName }.SucceedAsync();
