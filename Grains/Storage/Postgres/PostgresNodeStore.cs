@@ -319,7 +319,7 @@ internal sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
     /// <summary>Why the server may have forgotten what was acknowledged; null when it has not.</summary>
     private static string? WhyForgetful(StoreMeta meta, WriterSession session)
     {
-        if (meta.History != session.Server.History) return "a standby was promoted or a backup restored";
+        if (meta.History != session.Server.History) return session.Server.NewHistoryReason;
         return meta.WasRelaxed && !meta.IsServerUnbroken ? "the server crashed, and acknowledgements did not wait for its disk" : null;
     }
 

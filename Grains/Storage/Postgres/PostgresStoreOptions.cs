@@ -52,10 +52,12 @@ public sealed partial record PostgresStoreOptions : NodeStoreOptions
 
     /// <summary>The connection that writes: one of its own, as it holds the lock.</summary>
     internal NpgsqlDataSource CreateWriter() =>
-        // A node whose machine is gone lets go of the lock within about half a minute.
+        // A node whose machine is gone lets go of the lock within about half a minute. Keep-alives find an idle connection dead, and
+        // the user timeout one with a reply that was never acknowledged.
         Create("writes", isPooled: false, $"""
             SET statement_timeout = {StatementTimeout}; SET synchronous_commit = {(SynchronousCommit ? "on" : "off")};
-            SET idle_session_timeout = 0; SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3
+            SET idle_session_timeout = 0; SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3;
+            SET tcp_user_timeout = 30000
             """);
 
     /// <summary>The connections that read.</summary>

@@ -52,22 +52,50 @@ internal sealed record StoreMeta(string Node, ulong Epoch, ulong Mark, long Owne
 /// <param name="Syncs">False when the server does not force its log to the disk: a crash of its machine may take back what was acknowledged, or damage all of it.</param>
 /// <param name="History">
 /// Which history of the database this is: the system identifier and the timeline. It changes when a standby is promoted or a
-/// backup restored, both of which may have lost what was acknowledged.
+/// backup restored, both of which may have lost what was acknowledged. A server that hides its timeline has a new history at each start.
 /// </param>
 /// <param name="Process">The number of the server's process that serves the connection. It may be given out again.</param>
 /// <param name="ProcessStarted">When that process started.</param>
 internal sealed record ServerState(bool Syncs, string History, int Process, DateTime ProcessStarted)
 {
+    /// <summary>In a history, it stands before the server's start time.</summary>
+    private const string StartMark = "started:";
+
     private const string Query = """
         SELECT current_setting('server_version_num')::int, current_setting('server_encoding'), pg_is_in_recovery(), current_setting('fsync') = 'on',
-          (SELECT system_identifier FROM pg_control_system())::text || '/'
-            || CASE WHEN pg_is_in_recovery() THEN '' ELSE left(pg_walfile_name(pg_current_wal_lsn()), 8) END,
-          pid, backend_start
+          (SELECT system_identifier FROM pg_control_system())::text, pid, backend_start,
+          extract(epoch FROM pg_postmaster_start_time())::text
         FROM pg_stat_activity WHERE pid = pg_backend_pid()
         """;
 
+    /// <summary>Why a store that knew another history may have lost writes.</summary>
+    internal string NewHistoryReason => History.Contains(StartMark, StringComparison.Ordinal)
+        ? "the server has restarted, and refuses pg_current_wal_lsn(), which would tell that from a promoted standby or a restored backup"
+        : "a standby was promoted or a backup restored";
+
     /// <exception cref="StoreUnusableException">The server cannot hold a store.</exception>
     internal static async ValueTask<ServerState> ReadAsync(NpgsqlConnection connection)
+    {
+        var (state, started) = await ReadSettingsAsync(connection);
+        return state with { History = $"{state.History}/{await ReadTimelineAsync(connection) ?? $"{StartMark}{started}"}" };
+    }
+
+    /// <summary>Null if the server refuses to tell, as Aurora does without logical replication.</summary>
+    private static async ValueTask<string?> ReadTimelineAsync(NpgsqlConnection connection)
+    {
+        try
+        {
+            await using var command = new NpgsqlCommand("SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)", connection);
+            return $"{await command.ExecuteScalarAsync()}";
+        }
+        catch (PostgresException exception) when (exception.SqlState is PostgresErrorCodes.ObjectNotInPrerequisiteState
+            or PostgresErrorCodes.FeatureNotSupported or PostgresErrorCodes.InsufficientPrivilege or PostgresErrorCodes.UndefinedFunction)
+        {
+            return null;
+        }
+    }
+
+    private static async ValueTask<(ServerState State, string Started)> ReadSettingsAsync(NpgsqlConnection connection)
     {
         await using var command = new NpgsqlCommand(Query, connection);
         await using var reader = await command.ExecuteReaderAsync();
@@ -76,6 +104,6 @@ internal sealed record ServerState(bool Syncs, string History, int Process, Date
         if (reader.GetBoolean(2)) throw new EndOfStreamException("The server is a standby, which takes no writes.");
         if (version < 140_000) throw new StoreUnusableException($"The server has version {version / 10_000}; a store needs PostgreSQL 14 or later.");
         if (encoding != "UTF8") throw new StoreUnusableException($"The database has the encoding {encoding}; a store needs one that was created with UTF8.");
-        return new ServerState(reader.GetBoolean(3), reader.GetString(4), reader.GetInt32(5), reader.GetDateTime(6));
+        return (new ServerState(reader.GetBoolean(3), reader.GetString(4), reader.GetInt32(5), reader.GetDateTime(6)), reader.GetString(7));
     }
 }
