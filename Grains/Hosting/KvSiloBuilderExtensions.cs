@@ -122,7 +122,8 @@ public static class KvSiloBuilderExtensions
 
     private static async Task StartCatalogAsync(IServiceProvider provider, CancellationToken cancellationToken)
     {
-        await provider.GetRequiredService<IGrainFactory>().GetGrain<ICatalogGrain>(NodeOf(provider)).StartAsync();
+        await provider.GetRequiredService<StartupCalls>()
+            .RunAsync<ICatalogGrain>(static grain => grain.StartAsync().AsTask(), cancellationToken);
         await provider.GetRequiredService<CatalogImport>().StartAsync().WaitAsync(cancellationToken);
         await provider.GetRequiredService<MemberReview>().StartAsync().WaitAsync(cancellationToken);
     }
@@ -130,18 +131,18 @@ public static class KvSiloBuilderExtensions
     /// <summary>Starts the grains that work by themselves as long as the silo lives.</summary>
     private static Task StartGrainsAsync(IServiceProvider provider, CancellationToken cancellationToken)
     {
-        var (grains, node) = (provider.GetRequiredService<IGrainFactory>(), NodeOf(provider));
-        TrafficMetrics.Nodes.Add(node, provider.GetRequiredService<AdmissionControl>());
+        var calls = provider.GetRequiredService<StartupCalls>();
+        TrafficMetrics.Nodes.Add(NodeOf(provider), provider.GetRequiredService<AdmissionControl>());
         return Task.WhenAll(
-            grains.GetGrain<IGossipGrain>(node).StartAsync().AsTask(),
-            grains.GetGrain<ICheckupGrain>(node).StartAsync().AsTask(),
+            calls.RunAsync<IGossipGrain>(static grain => grain.StartAsync().AsTask(), cancellationToken),
+            calls.RunAsync<ICheckupGrain>(static grain => grain.StartAsync().AsTask(), cancellationToken),
             // The ring that the node starts with is noted whether anybody asks or not.
-            grains.GetGrain<IRingGrain>(node).GetTokensAsync().AsTask(),
-            grains.GetGrain<IAntiEntropyGrain>(node).StartAsync().AsTask(),
-            grains.GetGrain<IScrubGrain>(node).StartAsync().AsTask(),
-            grains.GetGrain<ISweepGrain>(node).StartAsync().AsTask(),
-            grains.GetGrain<IReplicatorGrain>(node).StartAsync().AsTask(),
-            grains.GetGrain<IReapGrain>(node).StartAsync().AsTask());
+            calls.RunAsync<IRingGrain>(static grain => grain.GetTokensAsync().AsTask(), cancellationToken),
+            calls.RunAsync<IAntiEntropyGrain>(static grain => grain.StartAsync().AsTask(), cancellationToken),
+            calls.RunAsync<IScrubGrain>(static grain => grain.StartAsync().AsTask(), cancellationToken),
+            calls.RunAsync<ISweepGrain>(static grain => grain.StartAsync().AsTask(), cancellationToken),
+            calls.RunAsync<IReplicatorGrain>(static grain => grain.StartAsync().AsTask(), cancellationToken),
+            calls.RunAsync<IReapGrain>(static grain => grain.StartAsync().AsTask(), cancellationToken));
     }
 
     /// <summary>What the node is, keeps and knows of the others.</summary>
@@ -149,7 +150,7 @@ public static class KvSiloBuilderExtensions
     {
         ClusterClock.AddTo(services);
         services.AddSingleton<ClockReports>().AddMeasured(MembershipMetrics.Clocks);
-        services.AddLifecycle<ClockSync>();
+        services.AddLifecycle<ClockSync>().AddSingleton<StartupCalls>().LogSparingly<StartupCalls>();
         services.TryAddSingleton<Random>();
         services.AddSingleton(options);
         services.AddSingleton(options.Versioning);

@@ -16,6 +16,8 @@ internal static class NodeSilo
         silo.Configure(endpoints);
         // Orleans reserves 19 MB for the default of a million entries, which is a tenth of a small heap.
         silo.Configure<GrainDirectoryOptions>(static grains => grains.CacheSize = (int)(ProcessMemory.Limit(64L * grains.CacheSize) / 64));
+        // Orleans would abandon an activation after 30 s, and begin another beside it. On a starved machine, the start would fail.
+        silo.Configure<GrainCollectionOptions>(static grains => grains.ActivationTimeout = TimeSpan.FromDays(1));
         silo.Services.AddSingleton<IFatalErrorHandler>(new NodeEnd(end));
     }
 

@@ -9,7 +9,7 @@ namespace OrleansKv.Coordination.Roles;
 /// Hands the node's roles as first replica and proposer to others before an orderly stop, and takes them back at the end of its next start.
 /// So no write has an unknown outcome. The methods are for the turns of a grain.
 /// </summary>
-internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLinks links, WorkUnderWay requests)
+internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLinks links, WorkUnderWay requests, StartupCalls startup)
     : ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
@@ -43,6 +43,8 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
     /// <summary>When the first node answered this one's start. Until then, silence may be due to this node's own slowness.</summary>
     private long? _answeredAt;
 
+    private Task? _returning;
+
     private bool HasCrashed => _hadResigned == false && _hasRestarted;
 
     private ILinkGrain Own => peers.Grains.GetGrain<ILinkGrain>(peers.Node);
@@ -56,7 +58,9 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
             Interlocked.Exchange(ref _isServing, false) && !killed.IsCancellationRequested
                 ? Own.ResignAsync().AsTask()
                 : Task.CompletedTask);
-        lifecycle.Subscribe(nameof(ReturnAsync), ServiceLifecycleStage.Active + 1, _ => Own.ReturnAsync().AsTask());
+        lifecycle.Subscribe(
+            nameof(ReturnAsync), ServiceLifecycleStage.Active + 1,
+            starting => startup.RunAsync<ILinkGrain>(static own => own.ReturnAsync().AsTask(), starting));
     }
 
     public async ValueTask ResignAsync()
@@ -77,7 +81,10 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
     }
 
     /// <summary>After a crash, clients need the node back soon. So its start ends at once, and it takes its roles afterwards.</summary>
-    public async ValueTask ReturnAsync()
+    /// <summary>A repeated call waits for the first.</summary>
+    public ValueTask ReturnAsync() => new(_returning ??= ReturnOnceAsync());
+
+    private async Task ReturnOnceAsync()
     {
         var crashed = new TaskCompletionSource();
         _isServing = true;

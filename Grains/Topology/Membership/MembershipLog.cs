@@ -27,6 +27,9 @@ internal static partial class MembershipLog
     [LoggerMessage(1407, LogLevel.Debug, "An exchange with node {Node} came to nothing: {Reason}")]
     public static partial void ExchangeFailed(this ILogger logger, string node, string reason);
 
+    [LoggerMessage(1408, LogLevel.Warning, "The start of this node is slow, and goes on. Check its processor limit and its disk")]
+    public static partial void StartIsSlow(this ILogger logger);
+
     [LoggerMessage(
         1420, LogLevel.Warning,
         "The clock of node {Node} is {Seconds} s {Direction} the cluster time, which the node uses instead. Check its time service")]

@@ -6,10 +6,10 @@ using OrleansKv.Access;
 using OrleansKv.Admission.Gate;
 using OrleansKv.Audit;
 using OrleansKv.Backup;
-using OrleansKv.Coordination.Quorums;
 using OrleansKv.Listing;
 using OrleansKv.Logging;
 using OrleansKv.Replication;
+using OrleansKv.Topology.Membership;
 using OrleansKv.Transactions;
 
 namespace OrleansKv.Services.Access.Clients;
@@ -130,7 +130,7 @@ internal sealed class ClientCallCheck(AccessLookup access, ClientAddresses addre
         if (tells && !key!.Allows(AccessNeed.Read, bucket))
         {
             throw new AccessRefusedException(
-                true, "A condition, or an answer with the value, tells what is there: the access key has not the right to read it.");
+                true, "The access key lacks the right 'read' on the bucket. A condition or a returned value tells what is there.");
         }
 
         return key;
@@ -162,8 +162,8 @@ internal static class ClientCalls
     {
         silo.Services.AddSingleton<ClientCallCheck>().AddSingleton<ClientAddresses>();
         silo.Services.AddSingleton<ClientAdmission>().AddSingleton<AuditedCalls>().AddSingleton<GatewayUploads>();
-        silo.AddStartupTask(static (services, _) => services.GetRequiredService<IGrainFactory>()
-            .GetGrain<INodeAuditGrain>(services.GetRequiredService<Peers>().Node).StartAsync().AsTask());
+        silo.AddStartupTask(static (services, starting) => services.GetRequiredService<StartupCalls>()
+            .RunAsync<INodeAuditGrain>(static grain => grain.StartAsync().AsTask(), starting));
         silo.Services.AddSingleton<ClientCallFilter>(static services => services.GetRequiredService<ClientCallCheck>().InvokeAsync);
         silo.Services.AddSingleton<ClosedGrains>().LogSparingly<ClosedGrains>();
         silo.Services.AddSingleton<IAccessCheck>(static services => services.GetRequiredService<ClientCallCheck>());
