@@ -81,7 +81,7 @@ internal sealed record Denial(DenialKind Kind, string Detail, TimeSpan RetryAfte
     /// <summary>It does not say what is wrong with a key.</summary>
     public static readonly Denial NoKey = new(DenialKind.NoKey, "An access key is needed that is in force.");
 
-    public static readonly Denial NoRight = new(DenialKind.NoRight, "The access key has not the right to do this.");
+    public static readonly Denial NoRight = new(DenialKind.NoRight, "The access key lacks the right to do this.");
 
     public static readonly Denial RateLimited = new(
         DenialKind.RateLimited, "You send more than this front door lets a client send. Nothing was asked or written.");

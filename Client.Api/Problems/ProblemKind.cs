@@ -10,7 +10,7 @@ internal sealed record ProblemKind(string Code, int Status, string Title)
 {
     public static readonly ProblemKind InvalidArgument = new("invalid-argument", 400, "The request is not valid");
     public static readonly ProblemKind Unauthorized = new("unauthorized", 401, "An access key is needed");
-    public static readonly ProblemKind Forbidden = new("forbidden", 403, "The access key has not the right");
+    public static readonly ProblemKind Forbidden = new("forbidden", 403, "The access key lacks a right");
     public static readonly ProblemKind BrowserForbidden = Forbidden with { Title = "The browser's request is not allowed" };
     public static readonly ProblemKind Protected = Forbidden with { Title = "Only this machine is served" };
     public static readonly ProblemKind KeyNotFound = new("key-not-found", 404, "The key has no value");

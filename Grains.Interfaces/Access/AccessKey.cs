@@ -66,21 +66,23 @@ public sealed record AccessKey(
         if (need == AccessNeed.AdministerCluster) return HasOnCluster(AccessRights.Administer);
         if (need == AccessNeed.Monitor) return HasOnCluster(AccessRights.Monitor) || HasOnCluster(AccessRights.Administer);
         var rights = bucket is null ? AccessRights.None : RightsOn(bucket);
-        var wanted = need switch
-        {
-            AccessNeed.Bucket => rights,
-            AccessNeed.Read => AccessRights.Read,
-            AccessNeed.Write => AccessRights.Write,
-            AccessNeed.Delete => AccessRights.Delete,
-            AccessNeed.List => AccessRights.List,
-            AccessNeed.ReadAndWrite => AccessRights.Read | AccessRights.Write,
-            AccessNeed.ReadAndList => AccessRights.Read | AccessRights.List,
-            AccessNeed.AdministerBucket => AccessRights.Administer,
-            AccessNeed.AdministerAndDelete => AccessRights.Administer | AccessRights.Delete,
-            _ => throw new ArgumentOutOfRangeException(nameof(need), need, "This need is not known."),
-        };
-        return rights != AccessRights.None && rights.HasFlag(wanted);
+        return rights.HasFlag(RightsFor(need)) && rights != AccessRights.None;
     }
+
+    /// <summary>The rights on a bucket that a need asks for; none if any right will do.</summary>
+    internal static AccessRights RightsFor(AccessNeed need) => need switch
+    {
+        AccessNeed.Nothing or AccessNeed.Key or AccessNeed.Bucket => AccessRights.None,
+        AccessNeed.Read => AccessRights.Read,
+        AccessNeed.Write => AccessRights.Write,
+        AccessNeed.Delete => AccessRights.Delete,
+        AccessNeed.List => AccessRights.List,
+        AccessNeed.ReadAndWrite => AccessRights.Read | AccessRights.Write,
+        AccessNeed.ReadAndList => AccessRights.Read | AccessRights.List,
+        AccessNeed.AdministerBucket => AccessRights.Administer,
+        AccessNeed.AdministerAndDelete => AccessRights.Administer | AccessRights.Delete,
+        _ => throw new ArgumentOutOfRangeException(nameof(need), need, "This need is not known."),
+    };
 
     /// <summary>Whether a grant names this very right on the cluster.</summary>
     internal bool HasOnCluster(AccessRights right) => Grants.Any(grant => grant.Buckets is null && grant.Rights.HasFlag(right));

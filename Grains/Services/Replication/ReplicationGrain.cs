@@ -17,7 +17,8 @@ internal sealed class ReplicationGrain(
 
     public async ValueTask<ReceiveReply> ReceiveAsync(string bucket, BackupRecords batch)
     {
-        if (!Caller.MayWrite(bucket)) throw new AccessRefusedException(true, "The access key has not the right to do this.");
+        if (!Caller.MayWrite(bucket))
+            throw new AccessRefusedException(true, "The access key lacks the right 'write', 'delete' or 'administer' on the bucket.");
         if ((RequestRules.CheckBucket(bucket) ?? runner.Enter(batch.Value.Length)) is { } refusal) return new(refusal);
         try
         {

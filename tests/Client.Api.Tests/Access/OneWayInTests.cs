@@ -50,7 +50,21 @@ public sealed class OneWayInTests
     {
         var key = new AccessKey(
             "", "", "", default, null, [new("a", AccessRights.Read | AccessRights.Delete), new("b", AccessRights.Read)]);
-        Assert.Equal(isGranted ? null : Denial.NoRight, new Permission(AccessNeed.Key, buckets, rights).Check(AccessState.On, key));
+        var denial = new Permission(AccessNeed.Key, buckets, rights).Check(AccessState.On, key);
+        Assert.Equal(isGranted ? null : DenialKind.NoRight, denial?.Kind);
+    }
+
+    [Theory]
+    [InlineData(AccessNeed.ReadAndWrite, "the right 'write' on the bucket 'a'", "a")]
+    [InlineData(AccessNeed.Read, "the right 'read' on the bucket 'b'", "a", "b")]
+    [InlineData(AccessNeed.AdministerAndDelete, "the rights 'delete' and 'administer' on the bucket 'a'", "a")]
+    [InlineData(AccessNeed.Bucket, "any right on the bucket 'b'", "b")]
+    [InlineData(AccessNeed.Monitor, "the right 'monitor' (--monitor)")]
+    [InlineData(AccessNeed.AdministerCluster, "the right to administer the cluster (--admin)")]
+    public void A_refusal_names_the_missing_right(AccessNeed need, string missing, params string[] buckets)
+    {
+        var key = new AccessKey("", "", "", default, null, [new("a", AccessRights.Read)]);
+        Assert.Equal($"The access key lacks {missing}.", new Permission(need, buckets).Check(AccessState.On, key)!.Detail);
     }
 
     private AccessGate GateOf(ClientLimits limits) => new(AccessAnswersTests.AnswersOf(_cluster, _time), limits);
