@@ -8,7 +8,7 @@ let held = storage?.getItem(NAME) ?? null;
 let asking = null;
 let isDeclined = false;
 
-/** Tells when there is another key, or none any more. */
+/** Tells of another key or none (change), that the view must be read anew with it (reopen), and of a sign-out (forget). */
 export const accessChanges = new EventTarget();
 
 /** The key, or null. */
@@ -17,25 +17,49 @@ export const accessKey = () => held;
 /** Whether the API wanted a key and got none. */
 export const isLockedOut = () => isDeclined;
 
+/** Whether requests wait for somebody to type a key. */
+export const isAskingForKey = () => asking !== null;
+
 /** Asks for a key, unless whoever looks has just declined; false when there is none. All who ask meanwhile get the same answer. */
 export const askForKey = isRefused =>
   isDeclined
     ? Promise.resolve(false)
-    : (asking ??= open(isRefused).finally(() => {
+    : (asking ??= open(isRefused).then(key => {
         asking = null;
+        const hadKey = held !== null;
+        keep(key, key === null);
+        // What was read with the refused key must not stay on the screen.
+        if (key === null && hadKey) tell('forget', 'reopen');
+        return key !== null;
       }));
 
-/** Forgets the key, or that none was given: the next request asks anew. */
-export const forgetKey = () => keep(null, false);
+/** Lets somebody give a key, or another one, without being asked. */
+export async function changeKey() {
+  const key = await open(false);
+  if (key === null) return;
+  keep(key, false);
+  tell('reopen');
+}
+
+/** Signs out. The next request asks anew. */
+export function forgetKey() {
+  keep(null, false);
+  tell('forget', 'reopen');
+}
 
 function keep(key, declined) {
   held = key;
   isDeclined = declined;
   if (key === null) storage?.removeItem(NAME);
   else storage?.setItem(NAME, key);
-  accessChanges.dispatchEvent(new Event('change'));
+  tell('change');
 }
 
+function tell(...types) {
+  for (const type of types) accessChanges.dispatchEvent(new Event(type));
+}
+
+/** The key that is typed, or null. */
 function open(isRefused) {
   return new Promise(resolve => {
     const input = el('input', { type: 'password', autocomplete: 'off', required: true, pattern: '[!-~]+', title: 'A key has no spaces.' });
@@ -70,9 +94,10 @@ function open(isRefused) {
     dialog.showModal();
 
     function end(key) {
+      // Closing gives the focus back to where it was.
+      dialog.close();
       dialog.remove();
-      keep(key, key === null);
-      resolve(key !== null);
+      resolve(key);
     }
   });
 }

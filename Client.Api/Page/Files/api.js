@@ -2,6 +2,10 @@
 
 import { accessKey, askForKey } from './access.js';
 
+/** The API itself gives up on most requests after 5 s. A plan may have to ask all nodes first. */
+const READ_MS = 15_000;
+const CHANGE_MS = 30_000;
+
 /** What went wrong, in the API's words where it has some. */
 export class Problem extends Error {
   constructor(status, code, title, detail) {
@@ -33,6 +37,9 @@ export async function bodyOf(response, kind) {
   }
 }
 
+/** The entity tag of an answer. A proxy that compresses marks it as weak. */
+export const tagOf = response => response.headers.get('ETag')?.replace(/^W\//, '') ?? null;
+
 /** The answer as JSON. */
 export const json = async (path, options) => bodyOf(await ask(path, options), 'json');
 
@@ -54,22 +61,26 @@ export function keySegment(key) {
   return encodeURIComponent(key);
 }
 
-async function send(path, { headers, ...options }, key) {
+async function send(path, { headers, signal, timeout, ...options }, key) {
+  const overdue = AbortSignal.timeout(timeout ?? (options.method ? CHANGE_MS : READ_MS));
   try {
     return await fetch(path, {
       cache: 'no-store',
       ...options,
+      signal: signal ? AbortSignal.any([signal, overdue]) : overdue,
       headers: key === null ? headers : { ...headers, Authorization: `Bearer ${key}` },
     });
   } catch (error) {
-    if (error.name === 'AbortError') throw error;
-    throw new Problem(0, 'no-answer', 'This address does not answer');
+    if (signal?.aborted) throw error;
+    throw new Problem(0, 'no-answer', 'This address does not answer', options.method && 'The change may or may not have been made.');
   }
 }
 
 async function problemOf(response) {
   // What stands between the page and the API answers in its own way.
   const document = response.headers.get('Content-Type')?.includes('json') ? await bodyOf(response, 'json') : {};
+  // The detail names the missing right, and says all that the title does.
+  if (document.code === 'forbidden' && document.detail) return new Problem(403, document.code, document.detail.replace(/\.$/, ''));
   return new Problem(
     response.status,
     document.code,

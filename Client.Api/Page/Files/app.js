@@ -7,6 +7,7 @@ import { el, show } from './dom.js';
 import * as nodes from './nodes.js';
 import * as overview from './overview.js';
 import { problemText } from './parts.js';
+import { enterPlace, forgetDrafts, leavePlace, returnTo } from './place.js';
 import * as plans from './plans.js';
 import * as ring from './ring.js';
 import { badge, troublesOf } from './states.js';
@@ -17,10 +18,13 @@ const VIEWS = { '': overview, top, nodes, ring, data, plans };
 
 const main = document.querySelector('main');
 let leaving = new AbortController();
+let hadNodes = false;
 
 function route() {
   const [name, ...parts] = partsOf(location.hash);
   const view = VIEWS[name];
+  leavePlace();
+  const place = enterPlace();
   leaving.abort();
   leaving = new AbortController();
   main.replaceChildren();
@@ -29,8 +33,10 @@ function route() {
     else link.removeAttribute('aria-current');
   }
   document.title = view ? `${view.title(...parts)} – OrleansKv` : 'OrleansKv';
-  if (view) view.open(main, parts, leaving.signal);
+  if (view) view.open(main, parts, leaving.signal, place);
   else show(main, el('h1', null, 'There is no such view'), el('p', null, el('a', { href: '#/' }, 'Go to the overview')));
+  frame();
+  returnTo(place, main, leaving.signal);
 }
 
 /** The parts of an address such as #/data/BUCKET/KEY; none that a view has where it is malformed. */
@@ -50,15 +56,16 @@ function frame() {
   show(
     document.getElementById('state'),
     problem
-      ? badge({ word: 'no news', level: 'bad' })
+      ? problem.status !== 403 && badge({ word: 'no news', level: 'bad' })
       : !known
         ? null
         : troubles.length === 0
           ? badge({ word: 'all is well', level: 'good' })
           : el('a', { href: '#/' }, badge({ word: 'needs a look', level: troubles[0].level })),
   );
-  // Who may only read and write data needs no news of the cluster.
-  show(document.getElementById('problem'), !(problem?.status === 403 && location.hash.startsWith('#/data')) && problemText(problem));
+  // These views need other rights than the right to monitor, and name them themselves.
+  const isBeside = problem?.status === 403 && /^#\/(data|ring|top)/.test(location.hash);
+  show(document.getElementById('problem'), !isBeside && problemText(problem));
   show(
     document.querySelector('footer'),
     at &&
@@ -74,14 +81,21 @@ function frame() {
 document.getElementById('skip').onclick = () => main.focus();
 window.addEventListener('hashchange', () => {
   route();
-  main.focus({ preventScroll: true });
-  window.scrollTo(0, 0);
+  if (!main.contains(document.activeElement)) main.focus({ preventScroll: true });
 });
 // A view that was left ends what it had begun.
 window.addEventListener('unhandledrejection', event => {
   if (event.reason?.name === 'AbortError') event.preventDefault();
 });
 accessChanges.addEventListener('change', frame);
-watch(null, frame);
+accessChanges.addEventListener('forget', forgetDrafts);
+accessChanges.addEventListener('reopen', route);
+watch(null, () => {
+  // A key that may not monitor has taken the place of one that could. The views draw nothing without nodes, so they must be cleared.
+  const wasRefused = hadNodes && cluster.nodes === null && cluster.problem !== null;
+  hadNodes = cluster.nodes !== null;
+  if (wasRefused) route();
+  else frame();
+});
 route();
 refresh();

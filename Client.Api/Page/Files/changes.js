@@ -54,9 +54,7 @@ export class LiveKeys {
 
   #read(wait, signal) {
     const query = `since=${encodeURIComponent(this.#since)}&prefix=${encodeURIComponent(this.prefix)}&wait=${wait}`;
-    return json(`${bucketPath(this.bucket)}/changes?${query}`, {
-      signal: AbortSignal.any([signal, AbortSignal.timeout((wait + 10) * 1000)]),
-    });
+    return json(`${bucketPath(this.bucket)}/changes?${query}`, { signal, timeout: (wait + 10) * 1000 });
   }
 
   view() {

@@ -1,18 +1,17 @@
 // What all views know of the cluster: asked for now and again, and not while nobody looks.
 
-import { accessChanges } from './access.js';
+import { accessChanges, isAskingForKey } from './access.js';
 import { Problem, ask, bodyOf, json } from './api.js';
-import { record } from './history.js';
+import { forgetHistory, record } from './history.js';
 import { readMetrics } from './metrics.js';
 
-/** The least rest between two questions, in ms. A large or busy cluster has three times as long as it took to answer. */
+/** The least rest between two questions, in ms. A large or busy cluster has three times as long as it took, up to ten times this. */
 const LEAST_REST = 2000;
 
-/**
- * `about` is /v1/cluster, `nodes` and `plans` are those of the API, `rates` has requests a second by node, `measured` the nodes whose
- * latencies the charts show. `problem` is why the last question failed, or null; the rest is then what was known before.
- */
-export const cluster = {
+/** Nodes wait a second for each other. After so many ms without an answer, what is shown no longer counts as the present state. */
+const LATE = 4000;
+
+const NOTHING_KNOWN = {
   about: null,
   answeredBy: null,
   nodes: null,
@@ -24,6 +23,12 @@ export const cluster = {
   at: null,
   problem: null,
 };
+
+/**
+ * `about` is /v1/cluster, `nodes` and `plans` are those of the API, `rates` has requests a second by node, `measured` the nodes whose
+ * latencies the charts show. `problem` is why the last question failed or is late, or null; the rest is then what was known before.
+ */
+export const cluster = { ...NOTHING_KNOWN };
 
 const views = new Set();
 let turn = 0;
@@ -41,12 +46,20 @@ export async function refresh() {
   clearTimeout(timer);
   const own = ++turn;
   const started = performance.now();
-  const news = await read();
+  const late = setInterval(() => {
+    if (own === turn && !isAskingForKey()) learn({ problem: new Problem(0, 'late', 'The cluster has not answered for some seconds') });
+  }, LATE);
+  const news = await read().finally(() => clearInterval(late));
   // Somebody has asked again meanwhile.
   if (own !== turn) return;
+  learn([401, 403].includes(news.problem?.status) ? { ...NOTHING_KNOWN, ...news } : news);
+  const rest = news.problem ? LEAST_REST : Math.max(LEAST_REST, Math.min(3 * (performance.now() - started), 10 * LEAST_REST));
+  timer = setTimeout(() => document.hidden || refresh(), rest);
+}
+
+function learn(news) {
   Object.assign(cluster, news);
   for (const view of views) view();
-  timer = setTimeout(() => document.hidden || refresh(), Math.max(LEAST_REST, 3 * (performance.now() - started)));
 }
 
 async function read() {
@@ -87,3 +100,7 @@ async function readOwnMetrics() {
 
 document.addEventListener('visibilitychange', () => document.hidden || refresh());
 accessChanges.addEventListener('change', refresh);
+accessChanges.addEventListener('forget', () => {
+  forgetHistory();
+  learn(NOTHING_KNOWN);
+});

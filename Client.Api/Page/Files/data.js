@@ -1,5 +1,6 @@
 // Buckets, their keys, and values.
 
+import { accessKey } from './access.js';
 import { Problem, bucketPath, json } from './api.js';
 import { LiveKeys } from './changes.js';
 import { deletionsOf } from './deletions.js';
@@ -7,15 +8,16 @@ import { el, show, their } from './dom.js';
 import { Pages } from './pages.js';
 import { facts, link, problemText, table, way } from './parts.js';
 import { propertiesOf } from './properties.js';
+import { quorumFacts, readBucket } from './quorums.js';
 import { openValue } from './value.js';
 import { bytes, count, many } from './words.js';
 
 export const title = (bucket, key) => key ?? bucket ?? 'Data';
 
-export function open(main, [bucket, key], signal) {
-  if (key !== undefined) openValue(main, bucket, key, signal);
-  else if (bucket !== undefined) openBucket(main, bucket, signal);
-  else openBuckets(main, signal);
+export function open(main, [bucket, key], signal, place) {
+  if (key !== undefined) openValue(main, bucket, key, signal, place);
+  else if (bucket !== undefined) openBucket(main, bucket, signal, place);
+  else openBuckets(main, signal, place);
 }
 
 const atLeast = (usage, text) => (usage.partial ? `at least ${text}` : text);
@@ -27,7 +29,7 @@ const FIGURES = {
   Quota: usage => usage.quota && `${bytes(usage.quota)}, ${Math.floor((100 * usage.bytes) / usage.quota)}% used`,
 };
 
-function openBuckets(main, signal) {
+function openBuckets(main, signal, place) {
   const columns = [
     { title: 'Bucket', cell: name => link(['data', name], their(name)) },
     ...Object.entries(FIGURES).map(([title, of]) => ({
@@ -40,25 +42,29 @@ function openBuckets(main, signal) {
     // During an upgrade, a node of the earlier release may answer. It still has the names.
     if (pages.query.usage && [400, 503].includes(pages.problem?.status)) {
       pages.query = {};
-      return pages.more();
+      return pages.more(place.shown);
     }
+    if (signal.aborted) return undefined;
+    if (!pages.isLoading && !pages.problem) place.shown = pages.names.length;
+    const nothing = `There are no buckets yet${accessKey() === null ? '' : ", or none on which the access key has the right 'list'"}.`;
     return show(
       main,
       el('h1', null, 'Data'),
       goTo('Open a bucket by its name', '[A-Za-z0-9._\\-]{1,64}', name => ['data', name]),
-      names(pages, 'bucket', 'There are no buckets yet. The first write of a key makes one: kv put BUCKET KEY VALUE.', all =>
+      names(pages, 'bucket', `${nothing} The first write of a key makes one: open a bucket by its name, and a key in it.`, all =>
         table('Buckets', columns, all),
       ),
     );
   });
-  pages.more();
+  pages.more(place.shown);
 }
 
-async function openBucket(main, bucket, signal) {
+async function openBucket(main, bucket, signal, place) {
   let properties = null;
   let usage = null;
   let pages = null;
-  let prefix = '';
+  let { prefix = '' } = place;
+  let typed = prefix;
   let live = null;
   let following = null;
   const deletions = deletionsOf(bucket, signal, () => draw(), load);
@@ -74,9 +80,7 @@ async function openBucket(main, bucket, signal) {
         ? problemText(properties)
         : properties &&
             facts({
-              'Copies of each key': properties.n,
-              'Reads wait for': `${properties.r}`,
-              'Writes wait for': `${properties.w}`,
+              ...quorumFacts(properties),
               'Concurrent writes':
                 properties.consistency === 'linearizable'
                   ? 'are ordered by consensus'
@@ -97,14 +101,21 @@ async function openBucket(main, bucket, signal) {
             role: 'search',
             onsubmit: event => {
               event.preventDefault();
-              read(event.target.elements[0].value);
+              Object.assign(place, { prefix: typed, shown: 0 });
+              read(typed);
               follow();
             },
           },
-          el('label', null, 'Only keys that begin with', el('input', { type: 'search' })),
+          el(
+            'label',
+            null,
+            'Only keys that begin with',
+            el('input', { type: 'search', value: typed, oninput: event => (typed = event.target.value) }),
+          ),
           el('button', null, 'Show'),
         ),
       ),
+      el('p', { class: 'quiet' }, 'To write a new key, open it by its name.'),
       editor(),
       deletions(prefix),
       names(pages, 'key', prefix ? 'No key begins like that.' : 'This bucket has no keys.', all =>
@@ -119,8 +130,12 @@ async function openBucket(main, bucket, signal) {
 
   function read(wanted) {
     prefix = wanted;
-    const own = (pages = new Pages(`${bucketPath(bucket)}/keys`, 'keys', prefix ? { prefix } : {}, signal, () => pages === own && draw()));
-    pages.more();
+    const own = (pages = new Pages(`${bucketPath(bucket)}/keys`, 'keys', prefix ? { prefix } : {}, signal, () => {
+      if (pages !== own) return;
+      if (!own.isLoading && !own.problem) place.shown = own.names.length;
+      draw();
+    }));
+    pages.more(place.shown);
   }
 
   function follow() {
@@ -136,7 +151,7 @@ async function openBucket(main, bucket, signal) {
 
   async function load() {
     read(prefix);
-    properties = await json(bucketPath(bucket), { signal }).catch(problem => {
+    properties = await readBucket(bucket, signal).catch(problem => {
       if (problem instanceof Problem) return problem;
       throw problem;
     });
@@ -159,15 +174,19 @@ const names = (pages, thing, nothing, view) =>
     { 'aria-label': `List of ${thing}s` },
     pages.names.length > 0 && view(pages.names),
     problemText(pages.problem),
-    pages.isLoading
-      ? el('p', { class: 'quiet', role: 'status' }, 'Reading …')
-      : pages.isWhole
-        ? el(
-            'p',
-            { class: pages.names.length > 0 ? 'quiet' : 'empty', role: 'status' },
-            pages.names.length > 0 ? `${many(pages.names.length, thing)} in all` : nothing,
-          )
-        : el('button', { type: 'button', onclick: () => pages.more() }, pages.problem ? 'Try again' : `More ${thing}s`),
+    pages.isLoading && el('p', { class: 'quiet', role: 'status' }, 'Reading …'),
+    pages.isWhole
+      ? el(
+          'p',
+          { class: pages.names.length > 0 ? 'quiet' : 'empty', role: 'status' },
+          pages.names.length > 0 ? `${many(pages.names.length, thing)} in all` : nothing,
+        )
+      : (pages.names.length > 0 || !pages.isLoading) &&
+          el(
+            'button',
+            { type: 'button', disabled: pages.isLoading, onclick: () => pages.more() },
+            pages.problem ? 'Try again' : `More ${thing}s`,
+          ),
   );
 
 const goTo = (label, pattern, partsOf) =>

@@ -38,6 +38,7 @@ export function deletionsOf(bucket, signal, draw, reload) {
   async function start(event) {
     event.preventDefault();
     const request = wanted;
+    if (request === null) return;
     choose(null);
     try {
       const started = await post(path, request);
@@ -61,7 +62,12 @@ export function deletionsOf(bucket, signal, draw, reload) {
     el(
       'form',
       { onsubmit: start },
-      el('label', null, 'Type the name of the bucket', el('input', { autocomplete: 'off', spellcheck: 'false', oninput: type })),
+      el(
+        'label',
+        null,
+        'Type the name of the bucket',
+        el('input', { autocomplete: 'off', spellcheck: 'false', 'data-focus': true, oninput: type }),
+      ),
       el('button', { disabled: typed !== bucket }, 'Delete for good'),
       button('Cancel', null),
     ),

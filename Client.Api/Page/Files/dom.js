@@ -1,6 +1,9 @@
 // Views say what is to be seen, and `show` changes what is there into that, so that focus, selection and scrolling stay.
 // Whatever comes from the cluster or its users becomes a text node or an attribute: nothing here reads markup.
 
+import { keepingFocus } from './focus.js';
+
+const CONTROLS = 'a, button, label';
 const HANDLERS = ['onclick', 'oninput', 'onsubmit'];
 
 /** Makes an element. Children that are null or false are left out. */
@@ -14,7 +17,8 @@ export const svg = (name, properties, ...children) =>
 export const their = text => el('bdi', { class: 'their' }, text);
 
 /** Has an element contain these children, and nothing else. */
-export const show = (parent, ...children) => changeChildren(parent, fill(document.createElement('div'), null, children));
+export const show = (parent, ...children) =>
+  keepingFocus(parent, () => changeChildren(parent, fill(document.createElement('div'), null, children)));
 
 function fill(node, properties, children) {
   node.append(...children.flat(Infinity).filter(child => child !== null && child !== undefined && child !== false));
@@ -27,20 +31,40 @@ function fill(node, properties, children) {
   return node;
 }
 
+/** An element is reused only for one of the same identity. So a button never turns into another when something appears above it. */
+function identityOf(node) {
+  if (node.nodeType === Node.TEXT_NODE) return node.nodeName;
+  const control = ['A', 'BUTTON', 'LABEL'].includes(node.nodeName)
+    ? node
+    : ['FORM', 'LI', 'P', 'TR'].includes(node.nodeName) && node.querySelector(CONTROLS);
+  const name = control && (control.getAttribute('href') ?? control.firstChild?.data ?? control.textContent);
+  const kind = node.nodeName === 'DIV' ? node.classList[0] : node.nodeName === 'SECTION' && node.getAttribute('aria-label');
+  return `${node.nodeName}/${node.id || name || kind}`;
+}
+
 function changeChildren(parent, wanted) {
-  const children = [...wanted.childNodes];
-  children.forEach((child, place) => {
-    const present = parent.childNodes[place];
-    if (!present) parent.append(child);
-    else if (present.nodeName !== child.nodeName || present.id !== child.id) present.replaceWith(child);
-    else if (child.nodeType !== Node.TEXT_NODE) change(present, child);
-    else if (present.data !== child.data) present.data = child.data;
+  const unused = Map.groupBy([...parent.childNodes].reverse(), identityOf);
+  const children = [...wanted.childNodes].map(child => {
+    const present = unused.get(identityOf(child))?.pop();
+    if (present) change(present, child);
+    return present ?? child;
   });
-  while (parent.childNodes.length > children.length) parent.lastChild.remove();
+  for (const child of [...unused.values()].flat()) child.remove();
+  let next = parent.firstChild;
+  for (const child of children) {
+    // An element that is moved loses the focus, so the others move around it.
+    if (child === next || child.contains(document.activeElement)) next = child.nextSibling;
+    else parent.insertBefore(child, next);
+  }
 }
 
 function change(present, wanted) {
-  for (const { name } of [...present.attributes]) if (!wanted.hasAttribute(name)) present.removeAttribute(name);
+  if (present.nodeType === Node.TEXT_NODE) {
+    if (present.data !== wanted.data) present.data = wanted.data;
+    return;
+  }
+  for (const { name } of [...present.attributes])
+    if (!wanted.hasAttribute(name) && name !== 'tabindex') present.removeAttribute(name);
   for (const { name, value } of wanted.attributes) if (present.getAttribute(name) !== value) present.setAttribute(name, value);
   for (const handler of HANDLERS) present[handler] = wanted[handler];
   changeChildren(present, wanted);

@@ -33,5 +33,9 @@ export function record(nodes, metrics) {
   return rates;
 }
 
+export function forgetHistory() {
+  [points.length, last] = [0, null];
+}
+
 /** Counters begin anew with their process. */
 const rate = (before, after, seconds) => (after >= before ? (after - before) / seconds : null);

@@ -36,10 +36,10 @@ const COLUMNS = [
 
 export const title = name => name ?? 'Nodes';
 
-export function open(main, [name], signal) {
+export function open(main, [name], signal, place) {
   if (name !== undefined) return watch(signal, () => cluster.nodes && show(main, nodeView(name)));
-  let order = COLUMNS[0];
-  let wanted = '';
+  place.wanted ??= '';
+  place.order ??= 0;
   const draw = () =>
     cluster.nodes &&
     show(
@@ -54,9 +54,9 @@ export function open(main, [name], signal) {
           'Show nodes whose name, zone or state has',
           el('input', {
             type: 'search',
-            value: wanted,
+            value: place.wanted,
             oninput: event => {
-              wanted = event.target.value;
+              place.wanted = event.target.value;
               draw();
             },
           }),
@@ -66,6 +66,7 @@ export function open(main, [name], signal) {
     );
 
   function list() {
+    const [order, wanted] = [COLUMNS[place.order], place.wanted];
     const nodes = cluster.nodes.filter(node => [node.node, node.zone, stateOf(node).word].some(text => text.includes(wanted.trim())));
     nodes.sort((a, b) => compare(order.by(a), order.by(b)) || compare(a.node, b.node));
     if (nodes.length === 0) return el('p', { class: 'empty' }, 'No node is like that.');
@@ -88,7 +89,7 @@ export function open(main, [name], signal) {
               type: 'button',
               class: 'sort',
               onclick: () => {
-                order = column;
+                place.order = COLUMNS.indexOf(column);
                 draw();
               },
             },

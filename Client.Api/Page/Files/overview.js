@@ -33,6 +33,7 @@ const isPart = () => cluster.measured.length > 0 && cluster.measured.length < cl
 function state() {
   const troubles = troublesOf(cluster.nodes);
   if (cluster.fewerCopies) troubles.push({ level: 'watch', text: fewerCopiesText(cluster.fewerCopies) });
+  if (cluster.problem) troubles.unshift({ level: 'bad', text: 'The present state is not known. All below is from the last answer.' });
   if (troubles.length === 0) return el('p', { class: 'note good' }, 'All is well: every node is up, and all replicas were found equal.');
   return el(
     'ul',

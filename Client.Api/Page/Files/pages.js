@@ -35,13 +35,13 @@ export class Pages {
     return this.#wanted > 0 && this.#next === null && !this.#isCut && !this.isLoading && !this.problem;
   }
 
-  /** Reads on until there are so many more names. A page can be empty and not be the last one. */
-  async more() {
+  /** Reads on until there are more names, or `least` of them. A page can be empty and not be the last one. */
+  async more(least = 0) {
     if (this.isLoading) return;
     Object.assign(this, { isLoading: true, problem: null });
     // The names that were left out may be anywhere, so the list is read from its start again.
     if (this.#next === null) this.#isCut = false;
-    this.#wanted = this.names.length + STEP;
+    this.#wanted = Math.max(least, this.names.length + STEP);
     this.changed();
     try {
       do {

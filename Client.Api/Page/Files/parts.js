@@ -1,6 +1,6 @@
 // What several views are made of.
 
-import { forgetKey, isLockedOut } from './access.js';
+import { accessKey, changeKey, isLockedOut } from './access.js';
 import { el, their } from './dom.js';
 
 /** A table. Each column has a title, and a cell for a row. On a narrow screen each row becomes a card, so roles are told in full. */
@@ -57,7 +57,8 @@ export const problemText = problem =>
     'div',
     { class: 'note bad', role: 'alert' },
     el('p', null, problem.message),
-    isLockedOut() && el('button', { type: 'button', onclick: forgetKey }, 'Enter an access key'),
+    isLockedOut() && el('button', { type: 'button', onclick: changeKey }, 'Enter an access key'),
+    problem.status === 403 && accessKey() !== null && el('button', { type: 'button', onclick: changeKey }, 'Use another key'),
   );
 
 /** A link to a view: its name, and what it is to show. */
@@ -81,6 +82,6 @@ export const question = (text, answer, confirm, cancel) => [
     'div',
     { class: 'actions' },
     el('button', { type: 'button', onclick: event => confirm(event.target.form) }, answer),
-    el('button', { type: 'button', onclick: cancel }, 'Go back'),
+    el('button', { type: 'button', 'data-focus': true, onclick: cancel }, 'Go back'),
   ),
 ];

@@ -34,6 +34,7 @@ export function open(main, _, signal) {
   );
 
   async function run(work) {
+    if (isBusy) return;
     [isBusy, problem] = [true, null];
     draw();
     try {

@@ -1,6 +1,6 @@
 // Changes a bucket's properties. It sends only what was edited, and only if nobody else has changed the bucket meanwhile.
 
-import { Problem, ask, bodyOf, bucketPath } from './api.js';
+import { Problem, ask, bodyOf, bucketPath, tagOf } from './api.js';
 import { el } from './dom.js';
 import { problemText, question } from './parts.js';
 
@@ -13,22 +13,25 @@ export function propertiesOf(bucket, signal, draw, reload) {
   let edits = {};
   let problem = null;
   let isAsking = false;
+  let isBusy = false;
 
   async function run(work) {
-    [problem, isAsking] = [null, false];
+    if (isBusy) return;
+    [problem, isAsking, isBusy] = [null, false, true];
     try {
       await work();
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
       problem = error;
+    } finally {
+      isBusy = false;
     }
     draw();
   }
 
   async function read() {
     const response = await ask(bucketPath(bucket), { signal });
-    // A proxy that compresses marks the tag as weak.
-    [found, tag] = [await bodyOf(response, 'json'), response.headers.get('ETag')?.replace(/^W\//, '')];
+    [found, tag] = [await bodyOf(response, 'json'), tagOf(response)];
   }
 
   async function save() {
@@ -69,7 +72,9 @@ export function propertiesOf(bucket, signal, draw, reload) {
     el(
       'form',
       { onsubmit: submit },
-      Object.entries(FIELDS).map(([name, label]) => el('label', null, label, el('input', { ...bound(name, ''), autocomplete: 'off' }))),
+      Object.entries(FIELDS).map(([name, label], place) =>
+        el('label', null, label, el('input', { ...bound(name, ''), autocomplete: 'off', 'data-focus': place === 0 })),
+      ),
       el(
         'label',
         null,

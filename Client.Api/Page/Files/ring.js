@@ -10,11 +10,10 @@ import { count, list, many, stretches } from './words.js';
 
 export const title = () => 'Ring';
 
-export function open(main, _, signal) {
+export function open(main, _, signal, place) {
   let ring = null;
   let problem = null;
-  let node = null;
-  let range = 0;
+  let { node = null, range = 0 } = place;
   let isReading = false;
 
   /** The ring changes seldom, and can be large: it is read again when the cluster has a newer one. */
@@ -34,11 +33,11 @@ export function open(main, _, signal) {
   }
 
   const pickNode = name => {
-    node = node === name ? null : name;
+    place.node = node = node === name ? null : name;
     draw();
   };
   const pickRange = number => {
-    range = Math.min(ring.ranges.length - 1, Math.max(0, number));
+    place.range = range = Math.min(ring.ranges.length - 1, Math.max(0, number));
     draw();
   };
 
@@ -91,7 +90,13 @@ export function open(main, _, signal) {
         'p',
         { id: 'holders' },
         el('strong', null, list(preferenceList.slice(0, ring.n))),
-        preferenceList.length > ring.n && `, and in their place ${list(preferenceList.slice(ring.n))}`,
+        preferenceList.length > ring.n && `, and then ${list(preferenceList.slice(ring.n))}`,
+      ),
+      el(
+        'p',
+        { class: 'quiet' },
+        `A bucket with the default n has its copies on the first ${ring.n}, and any other on the first n. `,
+        'Only eventual buckets write to the nodes after those, while one is away.',
       ),
       move &&
         el(
@@ -113,7 +118,9 @@ export function open(main, _, signal) {
       el(
         'p',
         { id: 'held', role: 'status' },
-        held ? `${node} holds ${many(held.length, 'key range')}: ${stretches(held)}.` : 'Choose a node to see its key ranges.',
+        held
+          ? `${node} holds ${many(held.length, 'key range')} at n = ${ring.n}: ${stretches(held)}.`
+          : 'Choose a node to see its key ranges.',
       ),
       el(
         'div',

@@ -25,6 +25,14 @@ const clockOf = ({ node, clockOffsetSeconds: seconds }) => `${node} (${span(Math
 /** Where the roles of a sick or drained node are. */
 export const rolesOf = ({ handedOver }) => (handedOver ? 'handed over' : 'not handed over yet');
 
+/** What works while nodes are down depends on each bucket, so this promises nothing for all of them. */
+function outlookOf(nodes) {
+  const members = nodes.filter(node => node.role !== 'spare');
+  return 2 * members.filter(node => node.status === 'up').length > members.length
+    ? "A request works if enough copies of its key answer. Each bucket's view says how many it needs."
+    : 'No majority is up, so most requests fail. Only a bucket with a low r or w, or eventual writes to other nodes, may still work.';
+}
+
 /** What is wrong, the worst first; nothing where all is well. */
 export function troublesOf(nodes) {
   const names = word => nodes.filter(node => stateOf(node).word === word).map(node => node.node);
@@ -32,7 +40,7 @@ export function troublesOf(nodes) {
   const add = (level, found, text) => {
     if (found.length > 0) troubles.push({ level, text: text(found) });
   };
-  add('bad', names('down'), found => `${some(found)} ${found.length === 1 ? 'is' : 'are'} down. Other nodes take the writes.`);
+  add('bad', names('down'), found => `${some(found)} ${found.length === 1 ? 'is' : 'are'} down. ${outlookOf(nodes)}`);
   add('bad', names('silent'), found => `${some(found)} ${found.length === 1 ? 'runs, but does' : 'run, but do'} not answer in time.`);
   for (const node of nodes.filter(each => stateOf(each).word === 'sick')) {
     const text = `${node.node} is sick: ${node.condition.detail}. Its roles are ${rolesOf(node.condition)}.`;

@@ -36,14 +36,14 @@ export function open(main, _, signal) {
   let isAsking = false;
   // It is asked for whenever there is news of the cluster, and so not while nobody looks.
   watch(signal, async () => {
-    if (isAsking || !cluster.nodes) return;
+    if (isAsking) return;
     let problem = null;
     isAsking = true;
     try {
       top = await json('v1/cluster/top', { signal });
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
-      problem = cluster.problem ? null : error;
+      problem = cluster.problem && error.status !== 403 ? null : error;
     } finally {
       isAsking = false;
     }

@@ -1,17 +1,23 @@
-// A key: its value or siblings, and its replicas.
+// A key: its value or siblings, the ways to change them, and its replicas.
+//
+// No write replaces or deletes what its writer has not seen. A draft keeps the read that it began with as its condition. That moves on
+// only when a save was refused, and the present value is on the screen with the reason.
 
 import { Problem } from './api.js';
 import { el, show, their } from './dom.js';
-import { facts, link, problemText, question, table, way } from './parts.js';
-import { badge } from './states.js';
-import { MOST_BYTES, locate, readVersions, replaceVersions, textOf } from './versions.js';
-import { bytes, count, many, moment } from './words.js';
+import { bytesOf, draftOf, isBlank, operationFields, valueFields } from './editor.js';
+import { facts, problemText, question, way } from './parts.js';
+import { readBucket } from './quorums.js';
+import { replicasView } from './replicas.js';
+import { MOST_BYTES, deleteIf, deleteTypedIf, locate, operate, readVersions, replaceVersions, textOf, writeIf } from './versions.js';
+import { bytes, count, moment } from './words.js';
 
 /** Of other values than text, so much is shown. */
 const FIRST_BYTES = 512;
 
-export async function openValue(main, bucket, key, signal) {
-  const state = { read: null, replicas: null, problem: null, done: null, isBusy: false, isAsking: false };
+export async function openValue(main, bucket, key, signal, place) {
+  /** `asked` is what waits for a confirmation: 'erase', 'delete' or null. */
+  const state = { properties: null, read: null, replicas: null, problem: null, done: null, isBusy: false, asked: null };
   const draw = () =>
     signal.aborted ||
     show(
@@ -20,34 +26,26 @@ export async function openValue(main, bucket, key, signal) {
       el('h1', null, their(key)),
       problemText(state.problem),
       state.done && el('p', { class: 'note good', role: 'status' }, state.done),
-      state.read ? content(state, keep, ask) : !state.problem && el('p', { class: 'quiet' }, 'Reading …'),
-      state.replicas && replicas(state.replicas),
-      el('p', null, el('button', { type: 'button', disabled: state.isBusy, onclick: () => run(read) }, 'Read again')),
+      state.read ? [values(), actions(), editor()] : !state.problem && el('p', { class: 'quiet' }, 'Reading …'),
+      state.read && state.replicas && replicasView(state.replicas, state.properties),
+      el('p', null, button('Read again', () => run(read))),
     );
 
+  const button = (text, onclick) => el('button', { type: 'button', disabled: state.isBusy, onclick }, text);
+
   async function read() {
-    state.read = await readVersions(bucket, key, signal);
+    // One after the other, so that a key without rights is told of the right to read.
+    const found = await readVersions(bucket, key, signal);
+    [state.properties, state.read] = [await readBucket(bucket, signal), found];
+    if (place.draft && isUntouched(place.draft)) delete place.draft;
+    // A single value is edited on request. In all other cases the form is what one has come for.
+    if (state.properties.type || found.versions.length !== 1) place.draft ??= { ...draftOf(found), isOffered: true };
     state.replicas = await locate(bucket, key, signal);
   }
 
-  /** Resolves siblings. What was written since they were read stays beside the result, and is shown. */
-  const keep = (value, contentType) =>
-    run(async () => {
-      await replaceVersions(bucket, key, state.read, value, contentType);
-      await read();
-      state.done =
-        state.read.versions.length === 1
-          ? 'Saved. The key has one value now.'
-          : 'Saved. Somebody else has written meanwhile: there are siblings again.';
-    });
-
-  function ask(isAsking) {
-    state.isAsking = isAsking;
-    draw();
-  }
-
   async function run(work) {
-    Object.assign(state, { isBusy: true, isAsking: false, problem: null, done: null });
+    if (state.isBusy) return;
+    Object.assign(state, { isBusy: true, asked: null, problem: null, done: null });
     draw();
     try {
       await work();
@@ -58,64 +56,144 @@ export async function openValue(main, bucket, key, signal) {
       state.isBusy = false;
     }
     draw();
+    if (state.problem && !signal.aborted) main.querySelector('[role=alert]').scrollIntoView({ block: 'nearest' });
   }
 
-  await run(read);
-}
+  /** Makes a change, and shows its result. If its condition fails, it shows the present value instead. */
+  const change = (write, done, advice) =>
+    run(async () => {
+      try {
+        // Whoever leaves and comes back meanwhile waits for the same write, and cannot send it again.
+        place.pending ??= { done, advice, answer: write().finally(() => delete place.pending) };
+        await place.pending.answer;
+      } catch (problem) {
+        if (problem.status !== 412) throw problem;
+        await read();
+        if (place.draft) place.draft.read = state.read;
+        throw new Problem(412, problem.code, 'This key has changed since you read it', `Its present state is shown. ${advice}`);
+      }
+      delete place.draft;
+      // The change is made, also if the read fails.
+      [state.done, state.read] = [done, null];
+      await read();
+    });
 
-function content({ read, isBusy, isAsking }, keep, ask) {
-  const { versions } = read;
-  if (versions.length === 0)
-    return el('p', { class: 'empty' }, 'This key has no value: it was never written, was deleted, or has expired.');
-  if (versions.length === 1) return version(versions[0], 'Value');
-  const save = ({ elements: { text, type } }) => keep(new TextEncoder().encode(text.value), type.value);
-  const copy = each => {
-    ask(false);
-    edit(each);
-  };
-  return [
-    el(
-      'p',
-      { class: 'note watch' },
-      `Concurrent writes left ${count(versions.length)} values. Keep one of them, or write what they come to.`,
-    ),
-    el(
-      'div',
-      { class: 'siblings' },
-      versions.map((each, place) =>
-        version(each, `Value ${place + 1}`, [
-          el('button', { type: 'button', disabled: isBusy, onclick: () => keep(each.bytes, each.contentType) }, 'Keep this one'),
-          textOf(each.bytes) !== null && el('button', { type: 'button', onclick: () => copy(each) }, 'Edit a copy'),
-        ]),
+  /** What was written since the siblings were read stays beside the result, and is shown. */
+  async function resolve(seen, value, contentType, ttl) {
+    await change(async () => replaceVersions(bucket, key, seen, await value(), contentType, ttl), 'Saved.');
+    if (!state.done || !state.read) return;
+    const hasSiblings = state.read.versions.length > 1;
+    state.done += hasSiblings ? ' Somebody else has written meanwhile: there are siblings again.' : ' The key has one value now.';
+    draw();
+  }
+
+  function save() {
+    const { draft } = place;
+    if (state.properties.type) return change(() => operate(bucket, key, draft.text), 'Applied.');
+    if (draft.read.versions.length > 1) return resolve(draft.read, () => bytesOf(draft), draft.contentType, draft.ttl.trim());
+    const write = async () => writeIf(bucket, key, draft.read.tag, { ...draft, ttl: draft.ttl.trim(), bytes: await bytesOf(draft) });
+    return change(write, 'Saved.', 'This save was refused. Check it, and save again.');
+  }
+
+  const remove = () =>
+    change(
+      () => (state.properties.type ? deleteTypedIf(bucket, key, state.read) : deleteIf(bucket, key, state.read.tag)),
+      'Deleted.',
+      'Nothing was deleted.',
+    );
+
+  function ask(asked) {
+    state.asked = asked;
+    draw();
+  }
+
+  function edit(each) {
+    [place.draft, state.done] = [draftOf(state.read, each), null];
+    ask(null);
+    main.querySelector('textarea')?.focus();
+  }
+
+  function values() {
+    const { versions } = state.read;
+    if (versions.length === 0)
+      return el('p', { class: 'empty' }, 'This key has no value: it was never written, was deleted, or has expired.');
+    if (versions.length === 1) return version(versions[0], 'Value');
+    const choices = each => [
+      button('Keep this one', () => resolve(state.read, () => each.bytes, each.contentType)),
+      textOf(each.bytes) !== null && button('Edit a copy', () => edit(each)),
+    ];
+    return [
+      el(
+        'p',
+        { class: 'note watch' },
+        `Concurrent writes left ${count(versions.length)} values. Keep one of them, or write what they come to.`,
       ),
-    ),
-    el(
+      el(
+        'div',
+        { class: 'siblings' },
+        versions.map((each, number) => version(each, `Value ${number + 1}`, choices(each))),
+      ),
+    ];
+  }
+
+  function actions() {
+    const { versions } = state.read;
+    const subject = versions.length > 1 ? `all ${count(versions.length)} values of this key` : 'this key';
+    return (
+      versions.length > 0 &&
+      el(
+        'section',
+        { id: 'key-actions' },
+        el('div', { class: 'actions' }, !place.draft && button('Edit', () => edit(versions[0])), button('Delete', () => ask('delete'))),
+        state.asked === 'delete' && question(`Delete ${subject}?`, 'Delete for good', remove, () => ask(null)),
+      )
+    );
+  }
+
+  function editor() {
+    const { draft } = place;
+    if (!draft) return null;
+    const { type } = state.properties;
+    const { length } = draft.read.versions;
+    const [title, action, ttlLabel] = type ? ['Change it', 'Apply'] : FORMS[Math.min(length, 2)];
+    const submit = event => {
+      event.preventDefault();
+      if (!type && length > 0 && isBlank(draft)) ask('erase');
+      else save();
+    };
+    const cancel = () => {
+      delete place.draft;
+      run(read);
+    };
+    return el(
       'form',
-      {
-        id: 'merge',
-        onsubmit: event => {
-          event.preventDefault();
-          if (event.target.elements.text.value.trim() === '') ask(true);
-          else save(event.target);
-        },
-        oninput: () => ask(false),
-      },
-      el('h2', null, 'One value for all'),
-      el('label', null, 'Value', el('textarea', { name: 'text', rows: 5, spellcheck: 'false' })),
-      el('label', null, 'Media type', el('input', { name: 'type', autocomplete: 'off', pattern: '[ -~]*', spellcheck: 'false' })),
-      el('div', { class: 'actions' }, el('button', { class: 'main', disabled: isBusy }, 'Save it in their place')),
-      isAsking &&
-        question(`The value is empty. Erase all ${count(versions.length)} values?`, 'Erase them', save, () => ask(false)),
-    ),
-  ];
+      { id: 'editor', onsubmit: submit, oninput: () => ask(null) },
+      el('h2', null, title),
+      type ? operationFields(draft, type, state.isBusy) : valueFields(draft, ttlLabel, state.isBusy, draw),
+      el(
+        'div',
+        { class: 'actions' },
+        el('button', { class: 'main', disabled: state.isBusy }, action),
+        !isUntouched(draft) && button('Cancel', cancel),
+      ),
+      state.asked === 'erase' &&
+        (length > 1
+          ? question(`The value is empty. Erase all ${count(length)} values?`, 'Erase them', save, () => ask(null))
+          : question('The value is empty. Erase the present one?', 'Erase it', save, () => ask(null))),
+    );
+  }
+
+  await (place.pending ? change(null, place.pending.done, place.pending.advice) : run(read));
 }
 
-function edit({ bytes: value, contentType }) {
-  const { text, type } = document.getElementById('merge').elements;
-  text.value = textOf(value);
-  type.value = contentType ?? '';
-  text.focus();
-}
+/** By how many values the key has: the form's title, its button, and the label of its time to live. */
+const FORMS = [
+  ['Write a value', 'Save', "Time to live, if not the bucket's"],
+  ['Edit the value', 'Save', 'Time to live, if it is to change'],
+  ['One value for all', 'Save it in their place', 'Time to live, if not the longest of theirs'],
+];
+
+const isUntouched = draft => draft.isOffered && draft.text === '' && !draft.file && draft.ttl === '';
 
 const version = (each, title, buttons) =>
   el(
@@ -151,49 +229,3 @@ const hexOf = value =>
   Array.from({ length: Math.ceil(value.length / 16) }, (_, line) =>
     [...value.subarray(16 * line, 16 * line + 16)].map(each => each.toString(16).padStart(2, '0')).join(' '),
   ).join('\n');
-
-function replicas({ replicas, range, n }) {
-  const homes = replicas.filter(replica => replica.isHome);
-  // Those with the same tag hold the same versions.
-  const tags = [...new Set(homes.map(replica => replica.eTag).filter(tag => tag !== null))];
-  const levels = {
-    present: 'good',
-    deleted: 'calm',
-    missing: tags.length > 0 ? 'watch' : 'calm',
-    corrupt: 'bad',
-    unreachable: 'bad',
-    'not-asked': 'calm',
-  };
-  const answering = homes.filter(replica => replica.state !== 'unreachable');
-  const isEqual = new Set(answering.map(replica => replica.eTag ?? replica.state)).size <= 1;
-  const silent = homes.length - answering.length;
-  return el(
-    'section',
-    null,
-    el('h2', null, 'Replicas'),
-    el(
-      'p',
-      null,
-      `Key range ${range}. `,
-      silent > 0 && `${count(silent)} of ${many(n, 'home replica')} cannot be reached. `,
-      isEqual
-        ? `All ${silent > 0 ? 'others' : many(n, 'home replica')} hold the same.`
-        : 'The home replicas differ. Reads and comparisons make them equal.',
-    ),
-    table(
-      'Replicas',
-      [
-        { title: 'Node', cell: replica => link(['nodes', replica.node], replica.node) },
-        { title: 'Part', cell: replica => (replica.isHome ? 'home replica' : 'in their place') },
-        { title: 'State', cell: replica => badge({ word: replica.state.replace('-', ' '), level: levels[replica.state] }) },
-        { title: 'Values', isNumber: true, cell: replica => (answering.includes(replica) ? count(replica.siblings) : null) },
-        {
-          title: 'Versions',
-          cell: replica =>
-            replica.eTag !== null && tags.length > 1 ? `set ${tags.indexOf(replica.eTag) + 1}` : replica.eTag !== null ? 'the same' : null,
-        },
-      ],
-      replicas,
-    ),
-  );
-}

@@ -1,26 +1,27 @@
-// Reads and replaces the versions of a key.
+// Reads, replaces and deletes the versions of a key.
 
-import { Problem, ask, bodyOf, bucketPath, json, keySegment } from './api.js';
+import { Problem, ask, bodyOf, bucketPath, json, keySegment, tagOf } from './api.js';
 
 /** Larger values are not fetched to be looked at. */
 export const MOST_BYTES = 1_000_000;
 
 const pathOf = (bucket, key) => `${bucketPath(bucket)}/keys/${keySegment(key)}`;
 
-/** The key's versions, none where it has no value, and the context that a write needs which is to replace them. */
+/** The key's versions, none where it has no value, and the context and entity tag with which a write can replace them. */
 export async function readVersions(bucket, key, signal) {
   let response;
   try {
     response = await ask(pathOf(bucket, key), { signal });
   } catch (problem) {
-    if (problem instanceof Problem && problem.code === 'key-not-found') return { versions: [], context: null };
+    if (problem instanceof Problem && problem.code === 'key-not-found') return { versions: [], context: null, tag: null };
     throw problem;
   }
-  const context = response.headers.get('X-Kv-Context');
+  const [context, tag] = [response.headers.get('X-Kv-Context'), tagOf(response)];
   if (response.status === 300) {
     const { siblings } = await bodyOf(response, 'json');
     return {
       context,
+      tag,
       clockOffset: clockOffsetOf(response),
       versions: siblings.map(({ value, ...sibling }) => ({ ...sibling, bytes: Uint8Array.from(atob(value), each => each.charCodeAt(0)) })),
     };
@@ -32,6 +33,7 @@ export async function readVersions(bucket, key, signal) {
   const bytes = isLarge ? null : new Uint8Array(await bodyOf(response, 'arrayBuffer'));
   return {
     context,
+    tag,
     versions: [
       {
         contentType: response.headers.get('Content-Type'),
@@ -58,17 +60,41 @@ function clockOffsetOf(response) {
   return Math.abs(offset) > 2000 ? offset : 0;
 }
 
-/** Puts one value in the place of the versions that a read has shown. It lives as long as the one of them that lives longest. */
-export async function replaceVersions(bucket, key, { versions, context, clockOffset }, bytes, contentType) {
+/** Puts one value in the place of the versions that a read has shown. Without a `ttl`, it lives as long as the longest of them. */
+export async function replaceVersions(bucket, key, { versions, context, clockOffset }, bytes, contentType, ttl) {
   const ends = versions.map(version => (version.expires ? Date.parse(version.expires) : Infinity));
   const left = Math.max(...ends) - (Date.now() + clockOffset);
-  const ttl = left === Infinity ? 'none' : `${Math.max(1000, Math.round(left))}ms`;
-  await ask(`${pathOf(bucket, key)}?ttl=${ttl}`, {
+  const life = ttl || (left === Infinity ? 'none' : `${Math.max(1000, Math.round(left))}ms`);
+  await ask(`${pathOf(bucket, key)}?ttl=${encodeURIComponent(life)}`, {
     method: 'PUT',
     headers: { 'X-Kv-Context': context, ...(contentType && { 'Content-Type': contentType }) },
     body: bytes,
   });
 }
+
+/** Writes only if the key still has this entity tag, or still no value if that is null. Without a `ttl`, a value keeps its expiry. */
+export function writeIf(bucket, key, tag, { bytes, contentType, ttl }) {
+  const life = ttl || (tag !== null && 'keep');
+  return ask(`${pathOf(bucket, key)}${life ? `?ttl=${encodeURIComponent(life)}` : ''}`, {
+    method: 'PUT',
+    headers: { ...(tag === null ? { 'If-None-Match': '*' } : { 'If-Match': tag }), ...(contentType && { 'Content-Type': contentType }) },
+    body: bytes,
+  });
+}
+
+/** Deletes only if the key still has this entity tag. */
+export const deleteIf = (bucket, key, tag) => ask(pathOf(bucket, key), { method: 'DELETE', headers: { 'If-Match': tag } });
+
+/** A counter, register, set or map takes no condition. So it is read again first, which leaves only a moment for another write. */
+export async function deleteTypedIf(bucket, key, shown) {
+  const [was, is] = [shown, await readVersions(bucket, key)].map(({ versions: [value] }) => `${value?.size}/${value?.bytes}`);
+  if (was !== is) throw new Problem(412, 'precondition-failed', 'The value has changed');
+  await ask(pathOf(bucket, key), { method: 'DELETE' });
+}
+
+/** Sends an operation as it was typed: parsing it here would round large numbers. */
+export const operate = (bucket, key, text) =>
+  ask(pathOf(bucket, key), { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: text });
 
 /** The bytes as text, or null where they are none. */
 export function textOf(bytes) {

@@ -7,7 +7,7 @@ using PuppeteerSharp;
 namespace OrleansKv.Silo.Page;
 
 /// <summary>A cluster of three nodes, and Debian's Chromium to look at its page.</summary>
-public sealed class PageBrowser : IAsyncLifetime
+public class PageBrowser : IAsyncLifetime
 {
     /// <summary>Who asks for this name of the machine needs an access key.</summary>
     private const string GuardedHost = "localhost";
@@ -23,12 +23,16 @@ public sealed class PageBrowser : IAsyncLifetime
 
     public HttpClient Http { get; private set; } = null!;
 
+    /// <summary>Whether the cluster itself checks access keys and their rights. <see cref="Http"/> then has the administrator's.</summary>
+    protected virtual bool HasKeys => false;
+
     public async Task InitializeAsync()
     {
-        var settings = new UpSettings(3, 0, _data.Settings) { Configure = PromptMoves.Configure };
+        var settings = new UpSettings(3, 0, _data.Settings) { Configure = PromptMoves.Configure, HasKeys = HasKeys };
         _up = await UpApplication.StartAsync(settings, CancellationToken.None, static app => app.Use(GuardAsync));
         Http = new HttpClient { BaseAddress = new Uri(_up.Url) };
         Http.DefaultRequestHeaders.Add(NodeControl.Header, "1");
+        if (HasKeys) Http.DefaultRequestHeaders.Authorization = new("Bearer", UpKey.Read(_data.Settings));
         // Chromium has no sandbox for root.
         string[] arguments = Environment.IsPrivilegedProcess ? ["--no-sandbox"] : [];
         _browser = await Puppeteer.LaunchAsync(
@@ -80,4 +84,10 @@ public sealed class PageBrowser : IAsyncLifetime
         if (isOpen || request.Headers.Authorization == $"Bearer {AccessKey}") return next(context);
         return Results.Problem("An access key is needed.", statusCode: StatusCodes.Status401Unauthorized).ExecuteAsync(context);
     }
+}
+
+/// <summary>The same with access keys.</summary>
+public sealed class KeyedPageBrowser : PageBrowser
+{
+    protected override bool HasKeys => true;
 }

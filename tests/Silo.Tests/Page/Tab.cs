@@ -36,6 +36,34 @@ internal sealed class Tab : IAsyncDisposable
     /// <summary>Clicks a button or link, as soon as there is one.</summary>
     public async Task ClickAsync(string text) => await (await FindAsync(Button, text)).ClickAsync();
 
+    /// <summary>Clicks twice in a row, as some people do on every button.</summary>
+    public async Task DoubleClickAsync(string text)
+    {
+        await ClickAsync(text);
+        // The second goes to the same spot, whatever is there by then.
+        await _page.Mouse.DownAsync(new() { Count = 2 });
+        await _page.Mouse.UpAsync(new() { Count = 2 });
+    }
+
+    /// <summary>Types over what a field has.</summary>
+    public async Task RetypeAsync(string label, string text)
+    {
+        var field = await FindAsync(Control, label);
+        await field.EvaluateFunctionAsync("field => field.select()");
+        await field.TypeAsync(text);
+    }
+
+    public async Task UploadAsync(string label, string path) => await (await FindAsync(Control, label)).UploadFileAsync(path);
+
+    public async Task<string> ValueOfAsync(string label) =>
+        await (await FindAsync(Control, label)).EvaluateFunctionAsync<string>("field => field.value");
+
+    /// <summary>Waits until an expression of JavaScript is true.</summary>
+    public Task UntilAsync(string expression) => WaitAsync(() => _page.EvaluateExpressionAsync<bool>($"!!({expression})"), expression);
+
+    /// <summary>Waits until the link or button with this text has the focus.</summary>
+    public Task SeeFocusAsync(string text) => UntilAsync($"document.activeElement.textContent === '{text}'");
+
     /// <summary>Types into a field.</summary>
     public async Task TypeAsync(string label, string text) => await (await FindAsync(Control, label)).TypeAsync(text);
 
