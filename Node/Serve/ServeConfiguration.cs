@@ -115,10 +115,9 @@ internal static class ServeConfiguration
     private static string? ZoneOf(NodeSettings node)
     {
         if (string.IsNullOrEmpty(node.ZoneFile)) return node.Zone;
-        if (node.Zone is not null) throw new ArgumentException("Kv:Node:Zone and Kv:Node:ZoneFile exclude each other.");
         try
         {
-            return LimitedInput.ReadText(node.ZoneFile).Trim() is { Length: > 0 } zone ? zone : null;
+            return LimitedInput.ReadText(node.ZoneFile).Trim() is { Length: > 0 } zone ? zone : node.Zone;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

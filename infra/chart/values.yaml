@@ -39,7 +39,7 @@ stopTimeoutSeconds: 86400
 
 zones:
   # Where a node learns its zone. worker: from its worker's label, with a ClusterRole. pod: from its own label, since Kubernetes 1.35.
-  # none: each node counts as a zone.
+  # none: each worker counts as a zone, as does one without the label.
   source: worker
   label: topology.kubernetes.io/zone
   # Whether pods stay pending unless the first three are in three zones.

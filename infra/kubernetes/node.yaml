@@ -197,6 +197,11 @@ spec:
               value: "true"
             - name: Kv__Node__AutoJoin
               value: "true"
+            # Without a zone, the worker counts as one. So nodes that share a worker get no two copies of a key, if that can be avoided.
+            - name: Kv__Node__Zone
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
             - name: Kv__Node__ZoneFile
               value: /zone/zone
             # For Prometheus. A cluster without that secret has no such key.

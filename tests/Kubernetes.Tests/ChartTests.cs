@@ -92,6 +92,32 @@ public sealed class ChartTests(ApiServer server) : IClassFixture<ApiServer>
     }
 
     [NetworkFact]
+    public async Task An_install_over_kept_volumes_must_start_all_their_nodes()
+    {
+        await server.Api.CreateNamespaceAsync(_ownNamespace);
+        var spec = new { accessModes = new[] { "ReadWriteOnce" }, resources = new { requests = new { storage = "20Gi" } } };
+        var claims = $"/api/v1/namespaces/{_ownNamespace}/persistentvolumeclaims";
+        foreach (var name in (string[])["data-kv-node-0", "data-kv-node-5", "data-other-node-9", "data-kv-node-9-copy"])
+            await server.Api.CreateAsync(claims, new { metadata = new { name }, spec });
+
+        var (code, _, error) = await Upgrade("replicas=3").RunAsync();
+        Assert.NotEqual(0, code);
+        Assert.Contains("volumes of a cluster of 6 nodes are kept", error);
+
+        await Upgrade("replicas=0").SucceedAsync();
+        Assert.Contains("stopped with 6 nodes", (await Upgrade("replicas=5").RunAsync()).Error);
+        await Upgrade("replicas=6").SucceedAsync();
+    }
+
+    [NetworkTheory]
+    [InlineData("worker")]
+    [InlineData("pod")]
+    [InlineData("none")]
+    public async Task A_worker_without_a_zone_counts_as_one(string source) => Assert.Matches(
+        @"name: Kv__Node__Zone\s+valueFrom:\s+fieldRef:\s+fieldPath: spec\.nodeName",
+        await Template("--kube-version=1.35.0", "--set", $"zones.source={source}").SucceedAsync());
+
+    [NetworkFact]
     public async Task An_upgrade_keeps_the_key_and_the_certificates_and_a_new_name_keeps_the_authority()
     {
         await InstallAsync("replicas=3");

@@ -126,7 +126,23 @@ resources:
 {{/* The number of members before this install or upgrade, also if they are stopped. 0 if that is not known. */}}
 {{- define "kv.liveSize" -}}
 {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%snode" (include "kv.prefix" .)) }}
+{{- if and .Release.IsInstall (not $live) }}
+{{- include "kv.keptSize" . }}
+{{- else }}
 {{- dig "spec" "replicas" 0 $live | default (dig "metadata" "annotations" "orleanskv/size" 0 $live) }}
+{{- end }}
+{{- end }}
+
+{{/* The size that covers all volumes that an uninstalled release has left. Any of them may be that of a member. */}}
+{{- define "kv.keptSize" -}}
+{{- $stem := printf "data-%snode-" (include "kv.prefix" .) }}
+{{- $size := 0 }}
+{{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items }}
+{{- if and (regexMatch (printf "^%s[0-9]+$" $stem) .metadata.name) (not .metadata.deletionTimestamp) }}
+{{- $size = max $size (trimPrefix $stem .metadata.name | atoi | add1) }}
+{{- end }}
+{{- end }}
+{{- $size }}
 {{- end }}
 
 {{/* The peers of every HTTPS port: Prometheus, and the release's own pods, for backups and resizes. */}}

@@ -51,6 +51,10 @@
 {{- fail (printf "replicas is %d. It must be at least %d, or 0 to stop the cluster." $replicas (min $founders 3)) }}
 {{- end }}
 {{- $size := include "kv.liveSize" . | int }}
+{{- if and .Release.IsInstall (not $live) (lt $replicas $size) }}
+{{- $remedy := "Start them all, and then lower it. Or delete the claims of nodes that have left." }}
+{{- fail (printf "replicas is %d, but volumes of a cluster of %d nodes are kept. %s" $replicas $size $remedy) }}
+{{- end }}
 {{- if and (not (include "kv.running" .)) (lt $replicas $size) }}
 {{- fail (printf "replicas is %d, but the cluster was stopped with %d nodes. Start them all, and then lower it." $replicas $size) }}
 {{- end }}

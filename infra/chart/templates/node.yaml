@@ -173,6 +173,11 @@ spec:
             {{- end }}
             - name: Kv__Node__AutoJoin
               value: "true"
+            # Without a zone, the worker counts as one. So nodes that share a worker get no two copies of a key, if that can be avoided.
+            - name: Kv__Node__Zone
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
             {{- if ne $zones.source "none" }}
             - name: Kv__Node__ZoneFile
               value: /zone/zone

@@ -42,6 +42,7 @@ internal static class KubernetesFiles
     {
         "metadata.name" => pod,
         "status.podIP" => "10.0.0.1",
+        "spec.nodeName" => "worker-1",
         null => variable.Text("value") ?? $"a-key-of-the-secret-with-the-name-{variable.Text("valueFrom.secretKeyRef.name")}",
         var field => throw new ArgumentException($"The field {field} is not known."),
     };

@@ -26,7 +26,7 @@ internal static class ProgramSettings
         var problems = variables.Keys.Where(static name => !name.StartsWith(Prefix, StringComparison.Ordinal) && !Others.Contains(name))
             .Select(static name => $"{name} is no variable of the program").ToList();
         // These files are mounted in the container, and not here.
-        variables = variables.Select(static variable => variable.Key == ZoneFile ? new("Kv__Node__Zone", "zone-0") : variable)
+        variables = variables.Where(static variable => variable.Key != ZoneFile)
             .Select(static variable => variable.Key == KeyFile ? new(Key, new string('k', 64)) : variable).ToDictionary();
         var configuration = new ConfigurationBuilder().AddInMemoryCollection(variables
             .Where(static variable => variable.Key.StartsWith(Prefix, StringComparison.Ordinal))

@@ -26,7 +26,10 @@ public sealed partial class SecuredProcessesTests : IAsyncLifetime
 
     /// <summary>These need a pod, so the tests that have a control plane cover them.</summary>
     private static readonly string[] PodVariables =
-        ["Kv__Node__AdvertisedUrl", "Kv__Node__AutoJoin", "Kv__Node__ZoneFile", "Kv__Access__MonitorKey", "KV_URL", "KV_CA", "KV_KEY"];
+    [
+        "Kv__Node__AdvertisedUrl", "Kv__Node__AutoJoin", "Kv__Node__Zone", "Kv__Node__ZoneFile", "Kv__Access__MonitorKey",
+        "KV_URL", "KV_CA", "KV_KEY",
+    ];
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("kv-infra-");
     private readonly int[] _ports = [.. Enumerable.Range(TestPorts.Free(10), 10)];

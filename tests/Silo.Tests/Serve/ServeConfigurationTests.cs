@@ -106,7 +106,8 @@ public sealed class ServeConfigurationTests
         File.WriteAllText(file, text);
         var options = ServeConfiguration.NodeOptions(ReadWith(("Node:AutoJoin", "true"), ("Node:ZoneFile", file)));
         Assert.Equal((true, zone, "zone-1"), (options.AutoJoin, options.Zone, options.Members[0].Zone));
-        Assert.Contains("exclude each other", Refusal(("Node:ZoneFile", file), ("Node:Zone", "zone-1")), StringComparison.Ordinal);
+        var withFallback = ReadWith(("Node:AutoJoin", "true"), ("Node:ZoneFile", file), ("Node:Zone", "worker-1"));
+        Assert.Equal(zone ?? "worker-1", ServeConfiguration.NodeOptions(withFallback).Zone);
 
         File.Delete(file);
         Assert.Contains("Kv:Node:ZoneFile cannot be read", Refusal(("Node:ZoneFile", file)), StringComparison.Ordinal);
