@@ -1,4 +1,6 @@
 using OrleansKv.Commands.Backup;
+using OrleansKv.Commands.Data;
+using OrleansKv.Node;
 using OrleansKv.Services.Backup;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Index.Engines;
@@ -11,12 +13,26 @@ namespace OrleansKv.Commands.Store;
 internal static class StoreCommand
 {
     public static Command Create(TextWriter output, TextWriter error) =>
-        new("store", "Inspects the log stores of stopped nodes, read-only.")
+        new("store", "Inspects data directories, read-only. For check and stats, the nodes must be stopped.")
         {
             Create("check", "Verifies every record. Ends with 0 when all are whole, with 1 when something is damaged or cannot be read.",
                 output, error),
             Create("stats", "Counts keys, records and bytes.", output, error),
+            Key(output),
         };
+
+    private static Command Key(TextWriter output)
+    {
+        var directory = new Argument<DirectoryInfo>("DIR") { Description = "The data directory." };
+        var command = Symbols.Command("key", "Prints the administrator's key that a single node or `up --keys` has made.", [directory]);
+        command.SetAction(parsed =>
+        {
+            var path = AdminKeyFile.In(parsed.GetValue(directory)!.FullName);
+            if (!File.Exists(path)) throw new CommandException($"There is no {path}. Other nodes have their key in Kv:Access:AdminKey.");
+            output.WriteLine(LimitedInput.ReadText(path).Trim());
+        });
+        return command;
+    }
 
     private static Command Create(string name, string description, TextWriter output, TextWriter error)
     {

@@ -7,7 +7,6 @@ using OrleansKv.Node.Hosting;
 using OrleansKv.Node.Serve;
 using OrleansKv.Node.Stores;
 using OrleansKv.Redis.Listener;
-using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Commands.Up;
 
@@ -105,28 +104,14 @@ internal static class UpVariables
         variable.StartsWith($"Kv__{section}__", StringComparison.OrdinalIgnoreCase);
 }
 
-/// <summary>
-/// The administrator's key of <c>kv up --keys</c>, in a file beside the nodes' data, so that it is the same after each start.
-/// </summary>
+/// <summary>The administrator's key of <c>kv up --keys</c>.</summary>
 internal static class UpKey
 {
-    private const string FileName = "access.key";
-
     /// <summary>The file; null where the nodes have no directory, and the key is new each time.</summary>
-    public static string? FileOf(StoreSettings store) => store.Kind == StoreKind.Log ? Path.Combine(store.Data.FullName, FileName) : null;
+    public static string? FileOf(StoreSettings store) => store.Kind == StoreKind.Log ? AdminKeyFile.In(store.Data.FullName) : null;
 
     /// <summary>Reads the key, or makes it.</summary>
     /// <exception cref="IOException">It cannot be read or kept.</exception>
-    public static string Read(StoreSettings store)
-    {
-        if (FileOf(store) is not { } path) return AccessKeyText.Create();
-        if (File.Exists(path)) return LimitedInput.ReadText(path).Trim();
-        DurableFiles.CreateDirectory(store.Data.FullName, isPrivate: true);
-        var key = AccessKeyText.Create();
-        // A leftover file would pass its permissions on to the key.
-        File.Delete(path + ".new");
-        using (var file = new StreamWriter(OwnFile.Open(path + ".new", FileMode.CreateNew))) file.WriteLine(key);
-        DurableFiles.Rename(path + ".new", path, overwrite: false);
-        return key;
-    }
+    public static string Read(StoreSettings store) =>
+        store.Kind == StoreKind.Log ? AdminKeyFile.ReadOrCreate(store.Data.FullName) : AccessKeyText.Create();
 }

@@ -44,6 +44,7 @@ internal static class NodeProcess
         WebApplicationBuilder builder;
         var network = hasParent ? new SeverableNetwork() : null;
         ServeSettings settings;
+        bool isSingle;
         IDisposable? exporting;
         try
         {
@@ -51,7 +52,9 @@ internal static class NodeProcess
             builder = ProgramSettings.CreateBuilder(args, error);
             flags.ApplyTo(builder.Configuration);
             if (!hasParent) SettingSlips.Check<ServeSettings>(builder.Configuration, error);
+            isSingle = SingleNode.TryApplyTo(builder.Configuration);
             settings = ServeConfiguration.Read(builder.Configuration);
+            if (isSingle) settings = SingleNode.Protect(settings);
             Add(builder, settings);
             if (flags.ReadIdentity() is { } identity) builder.Services.AddSingleton(identity);
             ServeProtection.Add(builder, settings);
@@ -89,6 +92,7 @@ internal static class NodeProcess
         if (settings.Node.BatchScheduling)
             app.Lifetime.ApplicationStarted.Register(() => ThreadScheduling.UseBatches(app.Lifetime.ApplicationStopping));
         NodeUrl.OfferOnStart(app, settings.Node);
+        if (isSingle) SingleNode.Announce(app, settings);
         app.MapKvApi();
         app.MapKvPage();
         if (network is null) return await RunAsync(app, null, settings.Node.StopTimeout, error, signals.Token, cancellationToken);

@@ -30,6 +30,11 @@ internal sealed record ServeSettings
     /// <summary>The nodes that the cluster begins with: <c>name[/zone[/weight]],...</c>. Never change it. Required.</summary>
     public string Members { get; init; } = "";
 
+    /// <summary>
+    /// Runs a store of one node, with a key of its own, if no name, members or clustering are set. The image sets it. Default false.
+    /// </summary>
+    public bool AllowSingleNode { get; init; }
+
     /// <summary>This node.</summary>
     public NodeSettings Node { get; init; } = new();
 
@@ -113,7 +118,7 @@ internal sealed record NodeSettings
     /// </summary>
     public string? Zone { get; init; }
 
-    /// <summary>A file that holds the zone, and is empty if that is not known. Set only one of the two.</summary>
+    /// <summary>A file that holds the zone. If it is empty, <see cref="Zone"/> applies.</summary>
     public string? ZoneFile { get; init; }
 
     /// <summary>Makes a node that is no member join the ring by itself, and has the ring follow its zone. Default false.</summary>
