@@ -21,7 +21,11 @@ internal static class KvCommandLine
     /// <summary>Runs a command: 0 when it ended well, 1 when it failed, 2 when the command line was wrong, with the usage on <paramref name="error"/>.</summary>
     /// <remarks><paramref name="console"/>: what the commands for data read and write; null: the process's own.</remarks>
     public static Task<int> RunAsync(string[] args, TextWriter output, TextWriter error, DataConsole? console = null) =>
-        RunAsync(Create(output, error, console), args, output, error);
+        RunAsync(CreateQuick(args, console) ?? Create(output, error, console), args, output, error);
+
+    /// <summary>A command line with only the command that is asked for; null if that is none of the quick ones.</summary>
+    public static RootCommand? CreateQuick(string[] args, DataConsole? console = null) =>
+        args is [var name, ..] && DataCommand.Quick(name, console ?? DataConsole.OfProcess()) is { } command ? [command] : null;
 
     /// <summary>Makes the command line; the tool <c>kv</c> adds commands of its own.</summary>
     public static RootCommand Create(TextWriter output, TextWriter error, DataConsole? console = null)

@@ -14,7 +14,7 @@ internal static class ToolCommandLine
     /// <summary>Runs a command: 0 when it ended well, 1 when it failed, 2 when the command line was wrong.</summary>
     public static async Task<int> RunAsync(string[] args, TextWriter output, TextWriter error)
     {
-        var root = Create(output, error);
+        var root = KvCommandLine.CreateQuick(args) ?? Create(output, error);
         if (args is [] or ["-h" or "--help"]) args = ["help"];
         else if (args is ["version"]) args = ["--version"];
         else if (args is ["help", var topic, ..])

@@ -44,7 +44,7 @@ jobs:
         run: .ci/run
       - name: Pack
         run: |
-          ./kv pack
+          KV_PRECOMPILE="linux-x64 osx-arm64 win-x64" ./kv pack
           ./kv pack --archive all
           mkdir artifacts/upload
           cp artifacts/archives/* artifacts/packages/*.nupkg artifacts/upload

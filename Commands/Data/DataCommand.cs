@@ -32,6 +32,20 @@ internal static class DataCommand
         TopCommand.Create(console), AuditCommand.Create(console),
     ];
 
+    /// <summary>One of the commands that scripts run in loops, so that they need not make all others; null for any other name.</summary>
+    public static Command? Quick(string name, DataConsole console) => name switch
+    {
+        "get" => GetCommand.Create(console),
+        "put" => PutCommand.Create(console),
+        "delete" => DeleteCommand.Create(console),
+        "touch" => TouchCommand.Create(console),
+        "txn" => TransactionCommand.Create(console),
+        "ls" => ListCommand.Create(console),
+        "status" => StatusCommand.Create(console),
+        "increment" or "add" or "remove" or "update" => OperationCommands.Create(console).Single(command => command.Name == name),
+        _ => null,
+    };
+
     /// <summary>Makes a command that talks to a cluster.</summary>
     /// <remarks><paramref name="run"/>: runs it; returns what it ends with.</remarks>
     public static Command Create(

@@ -48,7 +48,8 @@ internal sealed class LocalNode : IRunningNode
             MemoryLinks.MarkUsed(silo);
             silo.AddOrleansKv(options with { Joining = node.Joining });
             store.Use(silo, _directory);
-            CoalescedTimers.AddTo(silo);
+            CoalescedTimers.AddToOrleans(silo);
+            CoalescedTimers.AddToGrains(silo);
         });
         node.Redis?.AddTo(builder.Services, options.Coordination, store.Kind);
         BudgetedListeners.AddTo(builder.Services);

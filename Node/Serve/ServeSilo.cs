@@ -61,6 +61,7 @@ internal static class ServeSilo
     {
         SeedClustering.AddTo(silo, SourceOf(settings.Clustering, settings.ClusterId, run), endDuplicate);
         StallWatch.AddTo(silo);
+        CoalescedTimers.AddToOrleans(silo);
     }
 
     private static Func<IServiceProvider, ISeedSource> SourceOf(ServeClusteringSettings clustering, string clusterId, string? run)

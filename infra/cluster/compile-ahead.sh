@@ -5,10 +5,11 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 project=$1
 directory=$PWD/artifacts/compiled/$project
+platform=$(dotnet msbuild infra/release/Runtime.csproj -getProperty:NETCoreSdkPortableRuntimeIdentifier)
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
-if ! timeout 300 dotnet publish "$project/$project.csproj" -c Release --use-current-runtime --no-self-contained -p:PublishReadyToRun=true \
-  -p:UseAppHost=false -o "$directory" --nologo -v quiet >"$log" 2>&1; then
+if ! timeout 600 dotnet publish "$project/$project.csproj" -c Release -p:KvPlatform="$platform" -p:UseAppHost=false \
+  -o "$directory" --nologo -v quiet >"$log" 2>&1; then
   echo "kv: $project cannot be compiled ahead of time, so its processes start more slowly: $(grep -m 1 -E 'error|warning' "$log" || echo "dotnet publish failed.")" >&2
   exit 1
 fi

@@ -1,6 +1,7 @@
 # A cluster of five nodes (or three), each a container, with two front doors and a load balancer.
 # docs/operate/containers.md tells how to start it; .env.example what to set.
 # A cluster that runs with PostgreSQL must be stopped as a whole first: see "From PostgreSQL to seeds" there.
+# Bind mounts have the option z, which gives their files a label that SELinux lets containers read.
 name: orleanskv
 
 x-hardened: &hardened
@@ -59,6 +60,13 @@ x-front-door: &front-door
   image: orleanskv/client-api:latest
   # front-door-1 builds it.
   pull_policy: never
+  # Longer than a front door may take to finish its requests.
+  stop_grace_period: 35s
+  # So they stop before the nodes do.
+  depends_on:
+    node-1: { condition: service_started }
+    node-2: { condition: service_started }
+    node-3: { condition: service_started }
   environment:
     <<: *common
   networks: { cluster: { aliases: [front-doors] } }
@@ -79,29 +87,29 @@ services:
         REGISTRY: ${REGISTRY:-}
         KV_VERSION: ${KV_VERSION:-}
     environment: { <<: *node-settings, Kv__Node__Name: node-1, Kv__Node__AdvertisedAddress: node-1 }
-    volumes: ["node-1-data:/data", "./certs/node-1:/tls:ro", "./certs/access:/access:ro"]
+    volumes: ["node-1-data:/data", "./certs/node-1:/tls:ro,z", "./certs/access:/access:ro,z"]
 
   node-2:
     <<: *node
     environment: { <<: *node-settings, Kv__Node__Name: node-2, Kv__Node__AdvertisedAddress: node-2 }
-    volumes: ["node-2-data:/data", "./certs/node-2:/tls:ro", "./certs/access:/access:ro"]
+    volumes: ["node-2-data:/data", "./certs/node-2:/tls:ro,z", "./certs/access:/access:ro,z"]
 
   node-3:
     <<: *node
     environment: { <<: *node-settings, Kv__Node__Name: node-3, Kv__Node__AdvertisedAddress: node-3 }
-    volumes: ["node-3-data:/data", "./certs/node-3:/tls:ro", "./certs/access:/access:ro"]
+    volumes: ["node-3-data:/data", "./certs/node-3:/tls:ro,z", "./certs/access:/access:ro,z"]
 
   node-4:
     <<: *node
     profiles: [five]
     environment: { <<: *node-settings, Kv__Node__Name: node-4, Kv__Node__AdvertisedAddress: node-4 }
-    volumes: ["node-4-data:/data", "./certs/node-4:/tls:ro", "./certs/access:/access:ro"]
+    volumes: ["node-4-data:/data", "./certs/node-4:/tls:ro,z", "./certs/access:/access:ro,z"]
 
   node-5:
     <<: *node
     profiles: [five]
     environment: { <<: *node-settings, Kv__Node__Name: node-5, Kv__Node__AdvertisedAddress: node-5 }
-    volumes: ["node-5-data:/data", "./certs/node-5:/tls:ro", "./certs/access:/access:ro"]
+    volumes: ["node-5-data:/data", "./certs/node-5:/tls:ro,z", "./certs/access:/access:ro,z"]
 
   front-door-1:
     <<: *front-door
@@ -111,21 +119,23 @@ services:
       args:
         REGISTRY: ${REGISTRY:-}
         KV_VERSION: ${KV_VERSION:-}
-    volumes: ["./certs/front-door-1:/tls:ro"]
+    volumes: ["./certs/front-door-1:/tls:ro,z"]
 
   front-door-2:
     <<: *front-door
-    volumes: ["./certs/front-door-2:/tls:ro"]
+    volumes: ["./certs/front-door-2:/tls:ro,z"]
 
   balancer:
     <<: *hardened
     image: haproxy:3.0-alpine
     # SIGUSR1, the image's own, waits for every open connection.
     stop_signal: SIGTERM
+    # Without one, Podman kills a container at once.
+    stop_grace_period: 10s
     ports: ["127.0.0.1:${KV_PORT:-8080}:8080", "127.0.0.1:${KV_REDIS_PORT:-6379}:6379"]
-    # The one who can read the certificates.
+    # That of the other containers, to whom the certificates may belong.
     user: "1654"
-    volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro", "./certs/balancer:/tls:ro"]
+    volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro,z", "./certs/balancer:/tls:ro,z"]
     networks: [cluster, outside]
     depends_on:
       front-door-1:

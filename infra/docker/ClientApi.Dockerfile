@@ -1,13 +1,16 @@
 # A front door. `./kv pack --image` builds it: see docs/operate/containers.md.
 # REGISTRY is where the .NET images come from, with a slash at the end.
 ARG REGISTRY=
-FROM ${REGISTRY}dotnet/sdk:10.0 AS build
+# The compilers run on the builder's processor, whichever the image is for. So no stage needs an emulator.
+FROM --platform=$BUILDPLATFORM ${REGISTRY}dotnet/sdk:10.0 AS build
 WORKDIR /source
 COPY . .
 # Optional: another version than the release's.
 ARG KV_VERSION=
+ARG TARGETARCH
+ARG RunAnalyzers=false
 RUN --mount=type=cache,target=/root/.nuget/packages,sharing=locked \
-    dotnet publish Client.Api/Client.Api.csproj -c Release -p:UseAppHost=false -o /app
+    dotnet publish Client.Api/Client.Api.csproj -c Release -p:UseAppHost=false -p:KvPlatform=linux-$TARGETARCH -o /app
 
 # Chiseled: no shell, no package manager, and a user that is not root.
 FROM ${REGISTRY}dotnet/aspnet:10.0-noble-chiseled

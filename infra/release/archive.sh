@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 export LC_ALL=C TZ=UTC
-tool=$1 output=$PWD/artifacts/archives
+tool=$PWD/$1 output=$PWD/artifacts/archives
 shift
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -18,13 +18,15 @@ fill() {
   mkdir "$1"
   cp -R "$tool" "$1/lib"
   cp -R CHANGELOG.md docs infra/release/README.txt "$1"
+  [[ "$2" != linux-* ]] || cp infra/systemd/orleanskv.service "$1"
   # RocksDB keeps its builds for glibc and musl in one folder.
   [[ "$2" != *-musl-* ]] || unused=librocksdb.so
   find "$1/lib/runtimes" -path '*/runtimes/*/native/*' \( ! -path "*/${2/-musl/}/native/*" -o -name "$unused" \) -delete
   find "$1/lib/runtimes" -type d -empty -delete
   # Into a file: MSBuild's processes may outlive the build, and would hold the caller's pipes open.
-  dotnet msbuild infra/release/Runtime.csproj -restore -t:AddRuntime,AddNotices -nologo -v:quiet -p:RuntimeIdentifier="$2" \
-    -p:Archive="$1" >"$work/log" 2>&1 || { cat "$work/log" >&2; fail "the .NET runtime for $2 could not be added."; }
+  dotnet msbuild infra/release/Runtime.csproj -restore -t:Precompile,AddRuntime,AddNotices -nologo -v:quiet -p:RuntimeIdentifier="$2" \
+    -p:Program=kv -p:From="$tool" -p:To="$1/lib" -p:Archive="$1" >"$work/log" 2>&1 \
+    || { cat "$work/log" >&2; fail "the tool could not be compiled for $2, or get its .NET runtime."; }
   mv "$1"/lib/{LICENSE,THIRD-PARTY-NOTICES.txt,licenses} "$1"
   # A service runs as another user than the one who unpacks.
   find "$1" -type f -exec chmod 644 {} +

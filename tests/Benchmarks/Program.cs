@@ -22,7 +22,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["against"] = AgainstBenchmark.RunAsync,
     ["scale"] = ScaleBenchmark.RunAsync,
     ["changes"] = args => AloneAsync(args, ChangesBenchmark.RunAsync),
-    ["start"] = args => AloneAsync(args, StartBenchmark.RunAsync),
+    ["start"] = StartBenchmark.RunAsync,
     ["heal"] = HealBenchmark.RunAsync,
     ["growth"] = args => AloneAsync(args, GrowthBenchmark.RunAsync),
     ["background"] = args => AloneAsync(args, BackgroundBenchmark.RunAsync),

@@ -113,6 +113,8 @@ public sealed class PackageTests(BuiltPackages packages)
 
         Assert.EndsWith("\nkv up\n", blocks[0], StringComparison.Ordinal);
         await using var up = await packages.ServeAsync(packages.EmptyFolder(), "Ctrl-C stops it.", tool, "up", "--port", $"{port}");
+        var precompiled = $"{Path.GetDirectoryName(tool)}/.*/precompiled/.*/OrleansKv.Grains.dll";
+        await new ChildProgram("sh", "-c", """grep -qs "$0" /proc/[0-9]*/maps""", precompiled).SucceedAsync();
         Assert.Equal("hello", await ShellAsync(packages.EmptyFolder(), blocks[1], port));
         await NativeIndex.IsUsedAsync(port);
     }

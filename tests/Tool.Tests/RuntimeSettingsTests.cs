@@ -9,11 +9,13 @@ public sealed class RuntimeSettingsTests
     [InlineData("kv", "System.Threading.ThreadPool.HillClimbing.Disable", "true")]
     [InlineData("kv", "System.Threading.ThreadPool.UnfairSemaphoreSpinLimit", "8")]
     [InlineData("kv", "System.GC.DGen0GrowthPercent", "400")]
-    [InlineData("kv", "System.Runtime.TieredCompilation.CallCountThreshold", "1024")]
+    [InlineData("kv", "System.Runtime.TieredCompilation.CallCountThreshold", "4096")]
+    [InlineData("kv", "System.Runtime.TieredPGO", "false")]
+    [InlineData("OrleansKv.Client.Api", "System.Runtime.TieredPGO", "false")]
     [InlineData("OrleansKv.Silo", "System.Threading.ThreadPool.HillClimbing.Disable", "true")]
-    [InlineData("OrleansKv.Silo", "System.Runtime.TieredPGO", null)]
+    [InlineData("OrleansKv.Silo", "System.Runtime.TieredPGO", "false")]
     [InlineData("OrleansKv.Silo", "System.Threading.ThreadPool.UnfairSemaphoreSpinLimit", "8")]
-    public async Task A_program_brings_its_settings_of_the_runtime(string program, string setting, string? value)
+    public async Task A_program_brings_its_settings_of_the_runtime(string program, string setting, string value)
     {
         var file = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(AppContext.BaseDirectory, $"{program}.runtimeconfig.json")));
         Assert.Equal(value, file?["runtimeOptions"]?["configProperties"]?[setting]?.ToJsonString());

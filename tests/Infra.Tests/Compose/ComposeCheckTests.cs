@@ -21,7 +21,7 @@ public sealed class ComposeCheckTests
         "services:\n",
         "services:\n  a: { image: a }\n  b: { depends_on: { a: { condition: service_healthy } } }\n",
         "b: waits for a to be healthy, which has no health check")]
-    [InlineData("service_started", "service_completed_successfully", "balancer: waits for front-door-1 to end, which is restarted")]
+    [InlineData("service_started", "service_completed_successfully", "front-door-1: waits for node-1 to end, which is restarted")]
     [InlineData("docker/ClientApi.Dockerfile", "docker/FrontDoor.Dockerfile", "front-door-1: is built from infra/docker/FrontDoor.Dockerfile, which is not there")]
     [InlineData("    ports:", "    port:", "balancer: has an unknown field port")]
     [InlineData("\nnetworks:", "\nnetwork:", "the file: has an unknown field network")]

@@ -38,7 +38,9 @@ public sealed partial class ComposeFileTests
         {
             Assert.Equal(node, services.Text($"{node}.environment.Kv__Node__Name"));
             Assert.Equal(node, services.Text($"{node}.environment.Kv__Node__AdvertisedAddress"));
-            Assert.Equal([$"{node}-data:/data", $"./certs/{node}:/tls:ro", "./certs/access:/access:ro"], services.At(node).List("volumes").Select(static volume => volume.ToString()));
+            Assert.Equal(
+                [$"{node}-data:/data", $"./certs/{node}:/tls:ro,z", "./certs/access:/access:ro,z"],
+                services.At(node).List("volumes").Select(static volume => volume.ToString()));
         });
         Assert.Equal(["node-4", "node-5"], Nodes.Where(node => services.At(node).List("profiles").Any()));
     }
@@ -51,6 +53,11 @@ public sealed partial class ComposeFileTests
             TimeSpan.FromSeconds(int.Parse(services.Text($"{node}.stop_grace_period")!.TrimEnd('s')))
             > TimeSpan.Parse(services.Text($"{node}.environment.Kv__Node__StopTimeout")!)));
     }
+
+    [Fact]
+    public void Front_doors_are_given_longer_to_stop_than_a_host_takes() => Assert.All(FrontDoors, static door => Assert.True(
+        TimeSpan.FromSeconds(int.Parse(ComposeFile.Load().Text($"services.{door}.stop_grace_period")!.TrimEnd('s')))
+        > new Microsoft.Extensions.Hosting.HostOptions().ShutdownTimeout));
 
     [Fact]
     public void The_example_names_every_variable_and_no_other_and_holds_no_secret()

@@ -8,6 +8,8 @@ namespace OrleansKv.Infra.Docker;
 [Collection(NoticeTests.Publishing)]
 public sealed class DockerfileTests
 {
+    private const string ForPlatform = "-p:KvPlatform=linux-$TARGETARCH";
+
     private static readonly Dictionary<string, Image> Images = new(StringComparer.Ordinal)
     {
         ["Silo"] = new("infra/docker/Silo.Dockerfile", "Silo/Silo.csproj", "OrleansKv.Silo.dll", "orleanskv/silo"),
@@ -22,7 +24,7 @@ public sealed class DockerfileTests
     {
         var file = Dockerfile.Load(Images[name].Path);
 
-        Assert.Equal(["publish", Images[name].Project, "-c", "Release", "-p:UseAppHost=false", "-o", "/app"], file.Publish);
+        Assert.Equal(["publish", Images[name].Project, "-c", "Release", "-p:UseAppHost=false", ForPlatform, "-o", "/app"], file.Publish);
         Assert.Equal($"""["dotnet", "{Images[name].Program}"]""", Assert.Single(file.All("ENTRYPOINT")));
         Assert.EndsWith($"""CMD ["dotnet", "{Images[name].Program}", "health"]""", Assert.Single(file.All("HEALTHCHECK")), StringComparison.Ordinal);
         var built = ComposeFile.Load().Map("services").Where(service => service.Value.Text("image") == $"{Images[name].Name}:latest").Select(static service => service.Value.Text("build.dockerfile")).OfType<string>();
@@ -36,8 +38,10 @@ public sealed class DockerfileTests
     {
         var file = Dockerfile.Load(Images[name].Path);
 
-        Assert.Equal(["${REGISTRY}dotnet/sdk:10.0 AS build", "${REGISTRY}dotnet/aspnet:10.0-noble-chiseled"], file.All("FROM"));
-        Assert.Equal(["REGISTRY=", "KV_VERSION="], file.All("ARG").Except(["KvThisPlatformOnly=true"]));
+        Assert.Equal(
+            ["--platform=$BUILDPLATFORM ${REGISTRY}dotnet/sdk:10.0 AS build", "${REGISTRY}dotnet/aspnet:10.0-noble-chiseled"],
+            file.All("FROM"));
+        Assert.Equal(["REGISTRY=", "KV_VERSION=", "TARGETARCH", "RunAnalyzers=false"], file.All("ARG"));
         Assert.Equal("$APP_UID", Assert.Single(file.All("USER")));
     }
 
@@ -80,7 +84,10 @@ public sealed class DockerfileTests
         var directory = Directory.CreateTempSubdirectory("kv-publish-");
         try
         {
-            string[] command = [.. Dockerfile.Load(Images[name].Path).Publish.Select(word => word == "/app" ? directory.FullName : word), "--no-build", "-m:1", "-nodeReuse:false"];
+            // Precompiling takes minutes. ContainerTests builds the real images.
+            var words = Dockerfile.Load(Images[name].Path).Publish.Where(static word => word != ForPlatform);
+            string[] command =
+                [.. words.Select(word => word == "/app" ? directory.FullName : word), "--no-build", "-m:1", "-nodeReuse:false"];
             var (code, output) = await RunAsync(command, RepositoryFiles.Root);
             Assert.True(code == 0, output);
 

@@ -5,12 +5,7 @@ public sealed class ImageBuildTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("kv-image-");
 
-    public ImageBuildTests()
-    {
-        var docker = Path.Combine(_directory.FullName, "docker");
-        File.WriteAllText(docker, "#!/bin/sh\necho \"$@\"\n");
-        if (!OperatingSystem.IsWindows()) File.SetUnixFileMode(docker, UnixFileMode.UserRead | UnixFileMode.UserExecute);
-    }
+    public ImageBuildTests() => WriteEngine("docker", "echo \"$@\"");
 
     [Fact]
     public async Task Without_a_variable_the_SDK_names_the_registry() =>
@@ -28,6 +23,30 @@ public sealed class ImageBuildTests : IDisposable
             """,
             await Pack("mirror", "kv:1", "door:1").SucceedAsync());
 
+    [Fact]
+    public async Task Podman_is_taken_where_no_engine_is_behind_docker_and_makes_a_list_for_two_platforms()
+    {
+        WriteEngine("docker", "exit 1");
+        WriteEngine("podman", "[ \"$1\" != manifest ] && echo podman \"$@\"");
+        var pack = Pack("mirror", "kv:1");
+        Assert.StartsWith("podman build --file infra/docker/Silo.Dockerfile --tag kv:1 --build-arg", await pack.SucceedAsync());
+        pack.Environment["PLATFORM"] = "linux/arm64";
+        Assert.Contains(" --tag kv:1 --platform linux/arm64 ", await pack.SucceedAsync());
+        pack.Environment["PLATFORM"] = "linux/amd64,linux/arm64";
+        Assert.Contains(" --manifest kv:1 --platform linux/amd64,linux/arm64 ", await pack.SucceedAsync());
+    }
+
+    [Theory]
+    [InlineData("PLATFORM", "arm64", "PLATFORM is 'arm64'")]
+    [InlineData("ENGINE", "podman", "no container engine answers")]
+    public async Task A_wrong_platform_and_an_engine_that_does_not_answer_are_named(string variable, string value, string reason)
+    {
+        WriteEngine("podman", "exit 1");
+        var (code, output, error) = await Pack("mirror", "kv:1").With(new Dictionary<string, string> { [variable] = value }).RunAsync();
+        Assert.Equal((1, ""), (code, output));
+        Assert.Contains(reason, error);
+    }
+
     [Theory]
     [InlineData]
     [InlineData("--push")]
@@ -40,6 +59,13 @@ public sealed class ImageBuildTests : IDisposable
 
     public void Dispose() => _directory.Delete(recursive: true);
 
+    private void WriteEngine(string name, string script)
+    {
+        var path = Path.Combine(_directory.FullName, name);
+        File.WriteAllText(path, $"#!/bin/sh\n{script}\n");
+        if (!OperatingSystem.IsWindows()) File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+    }
+
     private ChildProgram Pack(string? registry, params string[] names) => new([RepositoryFiles.PathOf("kv"), "pack", "--image", .. names])
     {
         Environment =
@@ -47,6 +73,8 @@ public sealed class ImageBuildTests : IDisposable
             ["PATH"] = $"{_directory.FullName}:{Environment.GetEnvironmentVariable("PATH")}",
             ["REGISTRY"] = registry,
             ["KV_VERSION"] = null,
+            ["ENGINE"] = null,
+            ["PLATFORM"] = null,
         },
     };
 }

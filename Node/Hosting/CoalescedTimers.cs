@@ -1,6 +1,6 @@
 using OrleansKv.Topology;
 
-namespace OrleansKv.Commands.Up;
+namespace OrleansKv.Node.Hosting;
 
 /// <summary>
 /// A clock whose slow timers fire together, twice a second. An idle process spends more on waking up than on the work of its timers, and
@@ -13,12 +13,21 @@ internal sealed class CoalescedTimers(TimeProvider clock, bool keepsRate) : Time
     private const double MaxDrift = 0.15;
     private static readonly TimeSpan Beat = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Call it after the node's services were added. Only for silos that send no probes, which these clocks would delay.</summary>
-    public static void AddTo(ISiloBuilder silo)
+    /// <summary>Orleans' own timers. Only for silos that send no probes, which this clock would delay.</summary>
+    public static void AddToOrleans(ISiloBuilder silo)
     {
-        TimeProvider late = new CoalescedTimers(System, keepsRate: false), steady = new CoalescedTimers(System, keepsRate: true);
+        TimeProvider late = new CoalescedTimers(System, keepsRate: false);
         string[] areas = [TimeProviderNames.Membership, TimeProviderNames.SystemTimers, TimeProviderNames.ActivationManagement];
         foreach (var area in areas) silo.Services.AddKeyedSingleton(area, late);
+    }
+
+    /// <summary>
+    /// The timers and reminders of grains. Call it after the node's services were added. Not for a node in a process of its own, whose
+    /// checkups must tell a late timer from a pause of that process.
+    /// </summary>
+    public static void AddToGrains(ISiloBuilder silo)
+    {
+        TimeProvider steady = new CoalescedTimers(System, keepsRate: true);
         silo.Services.AddKeyedSingleton(TimeProviderNames.Grains, steady);
         silo.Services.AddSingleton(services => ActivatorUtilities.CreateInstance<NodeReminders>(services, steady));
     }

@@ -1,6 +1,6 @@
-using OrleansKv.Commands.Up;
+using OrleansKv.Node.Hosting;
 
-namespace OrleansKv.Silo.Up;
+namespace OrleansKv.Silo.Serve;
 
 public sealed class CoalescedTimersTests
 {
