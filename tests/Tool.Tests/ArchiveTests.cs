@@ -1,3 +1,4 @@
+using System.Reflection.PortableExecutable;
 using System.Text.Json.Nodes;
 
 namespace OrleansKv.Tool;
@@ -19,6 +20,9 @@ public sealed class ArchiveTests(BuiltArchives archives)
         Assert.True(File.Exists($"{folder}/{starter}"));
         Assert.Equal($"{folder}/lib/runtimes/{platform}/native/{rocks}", Assert.Single(Find("lib", "*rocksdb*")));
         Assert.Single(Find("lib/dotnet/host/fxr", host));
+        Assert.Equal(platform == "linux-x64", File.Exists($"{folder}/orleanskv.service"));
+        using var grains = new PEReader(File.OpenRead($"{folder}/lib/OrleansKv.Grains.dll"));
+        Assert.True(grains.PEHeaders.CorHeader!.ManagedNativeHeaderDirectory.Size > 0, "It is not precompiled.");
         Assert.Equal(2, Find("lib/dotnet/shared", "*.deps.json").Length);
 
         var notices = await File.ReadAllTextAsync($"{folder}/THIRD-PARTY-NOTICES.txt");

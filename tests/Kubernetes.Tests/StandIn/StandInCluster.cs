@@ -43,7 +43,11 @@ internal sealed class StandInCluster : ICluster
     public void AddImages(string tag, string programs)
     {
         foreach (var (name, project, file) in new[] { ("silo", "Silo", "Silo"), ("client-api", "Client.Api", "ClientApi") })
-            _images[$"orleanskv/{name}:{tag}"] = new($"{programs}/{project}/release", Dockerfile.Load($"infra/docker/{file}.Dockerfile"));
+        {
+            // Each release has its own, with the settings that its programs know.
+            var dockerfile = Dockerfile.Load(Path.GetFullPath($"{programs}/../../infra/docker/{file}.Dockerfile"));
+            _images[$"orleanskv/{name}:{tag}"] = new($"{programs}/{project}/release", dockerfile);
+        }
     }
 
     public ValueTask<Stream> ConnectAsync(IPEndPoint to, CancellationToken cancellationToken) =>
