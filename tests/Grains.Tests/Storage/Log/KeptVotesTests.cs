@@ -67,6 +67,28 @@ public sealed class KeptVotesTests : IDisposable
         Assert.Equal(second.Origin, third.Origin);
     }
 
+    [Theory]
+    [InlineData("rsync -a --delete copy/ data/")]
+    [InlineData("rsync -a --delete --inplace copy/ data/")]
+    [InlineData("rsync -a --delete copy/ data/ && chmod -R g+r data")]
+    public async Task A_restore_that_skips_unchanged_files_is_noticed(string command)
+    {
+        var directory = new SystemStoreDirectory(Path.Combine(_root.FullName, "data"));
+        var origins = new List<string>();
+        foreach (var next in (string[])["cp -a data copy", command, "true", "true"])
+        {
+            await using (var store = await LogStores.OpenAsync(directory))
+            {
+                await (await store.RangeAsync()).WriteAsync(LogStores.Key(origins.Count), RegisterRecords.MarkOf(1));
+                origins.Add(store.Origin);
+            }
+
+            await RunAsync(next);
+        }
+
+        Assert.Equal([false, true, false], origins.Zip(origins.Skip(1), static (before, after) => before != after));
+    }
+
     [Fact]
     public async Task A_release_without_the_stamp_file_takes_no_earlier_chmod_for_a_copy()
     {
