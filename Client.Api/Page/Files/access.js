@@ -30,6 +30,7 @@ export const askForKey = isRefused =>
         keep(key, key === null);
         // What was read with the refused key must not stay on the screen.
         if (key === null && hadKey) tell('forget', 'reopen');
+        else if (hadKey) tell('reopen');
         return key !== null;
       }));
 

@@ -13,13 +13,13 @@ const OPERATIONS = {
 
 /**
  * A draft that begins with a version, or empty. `read` is what its writer has seen of the key, and the condition of the write. `original`
- * is kept because a text area turns each line break into LF.
+ * is kept because a text area turns each line break into LF. A version that `isOpaque` is too large for the form, or is no text.
  */
 export function draftOf(read, version) {
   const original = version?.bytes ? textOf(version.bytes) : null;
   const text = (original ?? '').replace(/\r\n?/g, '\n');
   const contentType = version ? (version.contentType ?? '') : read.versions.length > 0 ? '' : 'text/plain; charset=utf-8';
-  return { read, original, text, contentType, ttl: '', file: null };
+  return { read, original, text, contentType, ttl: '', file: null, isOpaque: Boolean(version) && original === null };
 }
 
 const hasOnlyCrLf = text => text !== null && text.includes('\r\n') && !/\r(?!\n)|(?<!\r)\n/.test(text);
@@ -50,8 +50,9 @@ const bound = (draft, name, isBusy) => ({
 /** The fields for a whole value. */
 export function valueFields(draft, ttlLabel, isBusy, draw) {
   const choose = file => {
+    if (file) draft.textType = draft.contentType;
     draft.file = file;
-    if (file) draft.contentType = file.type || 'application/octet-stream';
+    draft.contentType = file ? file.type || 'application/octet-stream' : (draft.textType ?? draft.contentType);
     draw();
   };
   const hasMixedBreaks = draft.original?.includes('\r') && !hasOnlyCrLf(draft.original);
@@ -79,7 +80,7 @@ export function valueFields(draft, ttlLabel, isBusy, draw) {
 
 /** The field for an operation on a counter, register, set or map. */
 export const operationFields = (draft, type, isBusy) => [
-  el('p', { class: 'quiet' }, `A ${type} is changed by operations, which merge with those of others.`),
+  el('p', { class: 'quiet' }, `A ${type} is changed by operations.`),
   el(
     'label',
     null,

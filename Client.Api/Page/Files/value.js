@@ -89,7 +89,8 @@ export async function openValue(main, bucket, key, signal, place) {
 
   function save() {
     const { draft } = place;
-    if (state.properties.type) return change(() => operate(bucket, key, draft.text), 'Applied.');
+    if (state.properties.type)
+      return change(() => operate(bucket, key, draft.read, draft.text), 'Applied.', 'Nothing was applied. Check it, and apply it again.');
     if (draft.read.versions.length > 1) return resolve(draft.read, () => bytesOf(draft), draft.contentType, draft.ttl.trim());
     const write = async () => writeIf(bucket, key, draft.read.tag, { ...draft, ttl: draft.ttl.trim(), bytes: await bytesOf(draft) });
     return change(write, 'Saved.', 'This save was refused. Check it, and save again.');
@@ -158,7 +159,7 @@ export async function openValue(main, bucket, key, signal, place) {
     const [title, action, ttlLabel] = type ? ['Change it', 'Apply'] : FORMS[Math.min(length, 2)];
     const submit = event => {
       event.preventDefault();
-      if (!type && length > 0 && isBlank(draft)) ask('erase');
+      if (!type && length > 0 && (isBlank(draft) || (draft.isOpaque && !draft.file))) ask('erase');
       else save();
     };
     const cancel = () => {
@@ -176,10 +177,7 @@ export async function openValue(main, bucket, key, signal, place) {
         el('button', { class: 'main', disabled: state.isBusy }, action),
         !isUntouched(draft) && button('Cancel', cancel),
       ),
-      state.asked === 'erase' &&
-        (length > 1
-          ? question(`The value is empty. Erase all ${count(length)} values?`, 'Erase them', save, () => ask(null))
-          : question('The value is empty. Erase the present one?', 'Erase it', save, () => ask(null))),
+      state.asked === 'erase' && question(...erasureOf(draft), save, () => ask(null)),
     );
   }
 
@@ -192,6 +190,14 @@ const FORMS = [
   ['Edit the value', 'Save', 'Time to live, if it is to change'],
   ['One value for all', 'Save it in their place', 'Time to live, if not the longest of theirs'],
 ];
+
+/** The question before a save that is likely a slip, and its button. */
+function erasureOf(draft) {
+  const { length } = draft.read.versions;
+  if (!isBlank(draft)) return ['The present value is not in the form. Replace all of it by this text?', 'Replace it'];
+  if (length > 1) return [`The value is empty. Erase all ${count(length)} values?`, 'Erase them'];
+  return ['The value is empty. Erase the present one?', 'Erase it'];
+}
 
 const isUntouched = draft => draft.isOffered && draft.text === '' && !draft.file && draft.ttl === '';
 

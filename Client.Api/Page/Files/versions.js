@@ -86,15 +86,22 @@ export function writeIf(bucket, key, tag, { bytes, contentType, ttl }) {
 export const deleteIf = (bucket, key, tag) => ask(pathOf(bucket, key), { method: 'DELETE', headers: { 'If-Match': tag } });
 
 /** A counter, register, set or map takes no condition. So it is read again first, which leaves only a moment for another write. */
-export async function deleteTypedIf(bucket, key, shown) {
+async function checkUnchanged(bucket, key, shown) {
   const [was, is] = [shown, await readVersions(bucket, key)].map(({ versions: [value] }) => `${value?.size}/${value?.bytes}`);
   if (was !== is) throw new Problem(412, 'precondition-failed', 'The value has changed');
+}
+
+export async function deleteTypedIf(bucket, key, shown) {
+  await checkUnchanged(bucket, key, shown);
   await ask(pathOf(bucket, key), { method: 'DELETE' });
 }
 
 /** Sends an operation as it was typed: parsing it here would round large numbers. */
-export const operate = (bucket, key, text) =>
-  ask(pathOf(bucket, key), { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: text });
+export async function operate(bucket, key, shown, text) {
+  // Only an assignment and the removal of a field replace what others wrote. The rest must work on a busy key too.
+  if (/"assign"|\bnull\b/.test(text)) await checkUnchanged(bucket, key, shown);
+  await ask(pathOf(bucket, key), { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: text });
+}
 
 /** The bytes as text, or null where they are none. */
 export function textOf(bytes) {

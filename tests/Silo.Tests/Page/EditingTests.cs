@@ -107,6 +107,12 @@ public sealed class EditingTests(PageBrowser browser) : IClassFixture<PageBrowse
         await tab.ClickAsync("Edit");
         await tab.ClickAsync("Save");
         await tab.SeeAsync("The value is empty. Erase the present one?");
+        await tab.TypeAsync("Value", "x");
+        await tab.ClickAsync("Save");
+        await tab.SeeAsync("Replace all of it by this text?");
+        await tab.UploadAsync("Or a file", file);
+        await tab.ClickAsync("Remove the file");
+        Assert.Equal("application/x-test", await tab.ValueOfAsync("Media type"));
         await tab.UploadAsync("Or a file", file);
         await tab.ClickAsync("Save");
         await tab.SeeAsync("00 c8 0d");
@@ -130,6 +136,25 @@ public sealed class EditingTests(PageBrowser browser) : IClassFixture<PageBrowse
         await tab.ClickAsync("Delete");
         await tab.ClickAsync("Delete for good");
         await tab.SeeAsync("This key has no value");
+    }
+
+    [Theory]
+    [InlineData("register", """{"assign":"VALUE"}""")]
+    [InlineData("map", """{"update":{"color":{"assign":"VALUE"}}}""")]
+    public async Task An_assignment_replaces_no_value_that_was_not_shown(string type, string operation)
+    {
+        var path = $"{await MakeAsync($"raced-{type}", $$"""{"conflict":"merge","type":"{{type}}"}""")}/keys/k";
+        await using var tab = await browser.OpenAsync($"data/raced-{type}/k");
+        await tab.TypeAsync("Operation", operation.Replace("VALUE", "mine", StringComparison.Ordinal));
+        using var other = new StringContent(operation, Encoding.UTF8, "application/json");
+        (await browser.Http.PostAsync(path, other)).EnsureSuccessStatusCode();
+        await tab.ClickAsync("Apply");
+        await tab.SeeAsync(Refused);
+        Assert.Contains("VALUE", await browser.Http.GetStringAsync(path), StringComparison.Ordinal);
+
+        await tab.ClickAsync("Apply");
+        await tab.SeeAsync("Applied.");
+        Assert.Contains("mine", await browser.Http.GetStringAsync(path), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -39,11 +39,25 @@ public sealed class RightsTests(KeyedPageBrowser browser) : IClassFixture<KeyedP
     }
 
     [Fact]
+    public async Task What_a_revoked_key_has_read_is_not_shown_to_the_next_one()
+    {
+        var (first, next) = (await MakeReaderAsync("first", "private"), await MakeReaderAsync("next", "public"));
+        await browser.PutAsync("/v1/buckets/private/keys/k", "a secret value"u8.ToArray(), "text/plain");
+        await using var tab = await browser.OpenAsync("data/private/k");
+        await tab.TypeAsync("Key", $"{first["key"]}\n");
+        await tab.SeeAsync("a secret value");
+
+        (await browser.Http.DeleteAsync($"/v1/keys/{first["id"]}")).EnsureSuccessStatusCode();
+        await tab.SeeAsync("The cluster does not take the key that you gave");
+        await tab.TypeAsync("Key", $"{next["key"]}\n");
+        await tab.SeeAsync("lacks the right 'read'");
+        Assert.DoesNotContain("a secret value", await tab.Page.GetContentAsync());
+    }
+
+    [Fact]
     public async Task A_key_with_few_rights_is_told_which_one_it_lacks_and_can_be_changed_for_another()
     {
-        var grant = new { buckets = "few", rights = new[] { "read" } };
-        using var made = await browser.Http.PostAsJsonAsync("/v1/keys", new { name = "reader", grants = new[] { grant } });
-        var key = (await made.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<JsonNode>())!["key"];
+        var key = (await MakeReaderAsync("reader", "few"))["key"];
         await browser.PutAsync("/v1/buckets/few/keys/k", "old"u8.ToArray(), "text/plain");
 
         await using var tab = await browser.OpenAsync();
@@ -71,5 +85,12 @@ public sealed class RightsTests(KeyedPageBrowser browser) : IClassFixture<KeyedP
         await tab.ClickAsync("Save");
         await tab.SeeAsync("Saved.");
         Assert.Equal("new", await browser.Http.GetStringAsync("/v1/buckets/few/keys/k"));
+    }
+
+    private async Task<JsonNode> MakeReaderAsync(string name, string buckets)
+    {
+        var grant = new { buckets, rights = new[] { "read" } };
+        using var made = await browser.Http.PostAsJsonAsync("/v1/keys", new { name, grants = new[] { grant } });
+        return (await made.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<JsonNode>())!;
     }
 }
