@@ -38,7 +38,8 @@ internal static partial class SingleNode
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             throw new IOException(
-                $"The administrator's key cannot be kept in {path}: {exception.Message} Let user {Environment.UserName} write there.",
+                $"The administrator's key cannot be read or kept in {path}: {exception.Message} "
+                + "The directory must belong to the user that runs the node. In the image, that is 1654 unless --user names another.",
                 exception);
         }
     }

@@ -1,4 +1,4 @@
-# docs/operate/kubernetes.md explains these values.
+# docs/operate/kubernetes.md says how to install and run a cluster with these values.
 
 # The node's image, as NAME:TAG. `./kv pack --image NAME:TAG` builds it.
 image: ""

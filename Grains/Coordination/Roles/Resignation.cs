@@ -81,7 +81,7 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
     }
 
     /// <summary>After a crash, clients need the node back soon. So its start ends at once, and it takes its roles afterwards.</summary>
-    /// <summary>A repeated call waits for the first.</summary>
+    /// <remarks>A repeated call waits for the first.</remarks>
     public ValueTask ReturnAsync() => new(_returning ??= ReturnOnceAsync());
 
     private async Task ReturnOnceAsync()

@@ -55,7 +55,7 @@ internal sealed class ConsensusReport
     }
 }
 
-/// <summary>The history as JSON lines, as docs/operate/local-clusters.md describes them.</summary>
+/// <summary>The history as JSON lines, as docs/reference/drill.md describes them.</summary>
 internal static class HistoryFile
 {
     public static void Write(IEnumerable<RecordedCall> calls, Stream file)
