@@ -44,6 +44,9 @@ internal sealed class RestoreClient(Door door, Action<string>? failed = null) : 
         }
 
         if (!answer.IsSuccess) answer = await CallAsync("v1/cluster", null, cancellationToken);
+        // The cluster names only the right that this first request needs.
+        if (answer.Status == HttpStatusCode.Forbidden)
+            answer = answer with { Text = $"{answer.Text} A restore needs the right to administer the cluster (--admin)." };
         _cluster = Parse(answer, static text => JsonNode.Parse(text) as JsonObject);
         // Such a cluster may store the records that it is only asked to check.
         if ((int?)_cluster["catalog"]?["featureLevel"] is null or FeatureLevel.BeforeCatalog)

@@ -204,7 +204,7 @@ public sealed partial class ReplaceOnOneNodeTests(ReplaceNode node) : IClassFixt
         await File.WriteAllTextAsync(keyFile, KeyText().Match(await KvAsync(Up, "keys add shop --read audited --write audited")).Value);
         var said = new StringWriter();
         Assert.Equal(1, await KvCommandLine.RunAsync([.. replace.Split(' '), "--yes", "--url", Up.Url, "--key-file", keyFile], said, said));
-        Assert.Contains("lacks the right to administer the cluster", said.ToString());
+        Assert.Contains("A restore needs the right to administer the cluster", said.ToString());
         Assert.Equal(403, await PostAsync("replace", RequestOf("audited", "plain", "audited", "k"), await File.ReadAllTextAsync(keyFile)));
 
         const string Entry = "replace keys from a backup in the bucket 'audited'";

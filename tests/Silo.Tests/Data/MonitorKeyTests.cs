@@ -41,7 +41,7 @@ public sealed class MonitorKeyTests : IDisposable
             Assert.Contains("kv_", await http.GetStringAsync("metrics"));
             foreach (var line in allowed) Assert.Equal((line, 0), (line, (await RunAsync(up, key, line)).Code));
             foreach (var line in refused)
-                Assert.Matches($"^{line}: (?s).*not the right", $"{line}: {(await RunAsync(up, key, line)).Error}");
+                Assert.Matches($"^{line}: (?s).*key lacks (the|any) right", $"{line}: {(await RunAsync(up, key, line)).Error}");
             var status = JsonElement.Parse((await RunAsync(up, key, "status --json")).Text);
             Assert.Equal(3, status.GetProperty("nodes").GetArrayLength());
             Assert.Equal(JsonValueKind.Object, status.GetProperty("replication").ValueKind);
