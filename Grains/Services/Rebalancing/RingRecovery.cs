@@ -22,7 +22,7 @@ internal sealed class RingRecovery(RingAgreement agreement, Peers peers, ILogger
     {
         try
         {
-            var view = await LookAsync();
+            var view = Describe(await LookAsync());
             return new(null, dead.IsDefaultOrEmpty ? view : await DecideAsync(view, [.. dead]));
         }
         catch (RingChangeRefusedException exception)
@@ -33,21 +33,32 @@ internal sealed class RingRecovery(RingAgreement agreement, Peers peers, ILogger
 
     private async Task<RecoveryView> DecideAsync(RecoveryView view, HashSet<string> dead)
     {
-        for (var deadline = Now + Patience; Now < deadline; view = await LookAsync())
+        for (var deadline = Now + Patience; Now < deadline;)
         {
             if (!dead.SetEquals(view.Dead))
                 throw new RingChangeRefusedException($"The absent members are {Names(view.Dead)}, not {Names(dead)}. Nothing was changed.");
             var proposal = RecoveryRules.Decide(peers.Ring.Snapshot, agreement.State.Catalog, view.Dead, Now);
-            if (!await agreement.ProposeAsync(proposal, deadline, withoutVotesOf: view.Dead)) continue;
+            var plan = proposal.Plans[^1].Id;
+            if (!await agreement.ProposeAsync(proposal, deadline, withoutVotesOf: view.Dead))
+            {
+                var answers = await LookAsync();
+                // Another survivor may have finished the proposal that it had accepted.
+                if (!peers.Ring.Snapshot.State.Plans.Any(each => each.Id == plan) || dead.Overlaps(peers.Ring.Snapshot.Nodes))
+                {
+                    view = Describe(answers);
+                    continue;
+                }
+            }
+
             logger.Recovered(Names(view.Dead), Names(view.Survivors));
-            return view with { Plan = proposal.Plans[^1].Id };
+            return view with { Plan = plan };
         }
 
         throw new RingChangeRefusedException(
             "Not all survivors agreed in time. Event 1455 in this node's log says why. Stop a survivor whose disk fails, and try again.");
     }
 
-    private async Task<RecoveryView> LookAsync()
+    private async Task<Answers> LookAsync()
     {
         for (var deadline = Now + Patience; ; await Task.Delay(LookInterval, peers.Time))
         {
@@ -57,7 +68,7 @@ internal sealed class RingRecovery(RingAgreement agreement, Peers peers, ILogger
             var reports = await peers.AskAllAsync(
                 ring.Nodes, static (IRingGrain node) => node.GetReportAsync(), peers.Options.RequestTimeout);
             var heard = ring.Nodes.Except(reports.Keys).Where(node => node == peers.Node || reports.Values.Any(each => Hears(each, node)));
-            if (!heard.Any()) return Describe(ring, reports);
+            if (!heard.Any()) return new(ring, reports);
             if (Now >= deadline)
                 throw new RingChangeRefusedException($"No answer comes from {Names(heard)}, but gossip still does. Check the network.");
         }
@@ -66,8 +77,9 @@ internal sealed class RingRecovery(RingAgreement agreement, Peers peers, ILogger
             report.Opinions.Any(each => each.Node == node && each.Status == MemberStatus.Alive);
     }
 
-    private RecoveryView Describe(RingSnapshot ring, Dictionary<string, NodeReport> reports)
+    private RecoveryView Describe(Answers answers)
     {
+        var (ring, reports) = answers;
         var (catalog, dead) = (peers.Catalog.State, ring.Nodes.Except(reports.Keys).ToImmutableArray());
         var intact = reports.Keys.Where(node => reports[node].AntiEntropy.Transfer?.Refilling != true).ToHashSet();
         if (dead.IsEmpty) throw new RingChangeRefusedException("All members answer, so there is nothing to recover.");
@@ -86,6 +98,9 @@ internal sealed class RingRecovery(RingAgreement agreement, Peers peers, ILogger
     }
 
     private static string Names(IEnumerable<string> nodes) => string.Join(", ", nodes);
+
+    /// <summary>A ring, and the reports of those of its nodes that have answered.</summary>
+    private sealed record Answers(RingSnapshot Ring, Dictionary<string, NodeReport> Reports);
 }
 
 /// <summary>What a recovery decides. Pure.</summary>
