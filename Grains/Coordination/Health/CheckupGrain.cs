@@ -58,7 +58,8 @@ internal sealed class CheckupGrain(
 
     public ValueTask<Vitals> CheckAsync(Checkup checkup)
     {
-        if (options.Enabled) _diagnosis.Hear(checkup.From, checkup.Findings);
+        // A node that starts compiles its code. On a busy machine, that stalls it for longer than any margin.
+        if (options.Enabled && !resignation.IsStarting) _diagnosis.Hear(checkup.From, checkup.Findings);
         if (checkup.IsHurried) _hurryUntil = Now + (options.Period * HurryPeriods);
         if (checkup.WantsDisk) ProbeDisk();
         return new(_vitals.Show() with { Backlog = store.Meter?.Backlog ?? default, Flows = admission.Tell() });

@@ -44,6 +44,10 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
     private long? _answeredAt;
 
     private Task? _returning;
+    private Task? _takingRoles;
+
+    /// <summary>True while a node that has just started waits for its roles, or warms up in them.</summary>
+    public bool IsStarting => _takingRoles is not { IsCompleted: true };
 
     private bool HasCrashed => _hadResigned == false && _hasRestarted;
 
@@ -88,7 +92,7 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
     {
         var crashed = new TaskCompletionSource();
         _isServing = true;
-        await await Task.WhenAny(TakeRolesAsync(crashed), crashed.Task);
+        await await Task.WhenAny(_takingRoles = TakeRolesAsync(crashed), crashed.Task);
     }
 
     private async Task TakeRolesAsync(TaskCompletionSource crashed)
