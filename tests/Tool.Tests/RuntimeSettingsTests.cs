@@ -9,6 +9,7 @@ public sealed class RuntimeSettingsTests
     [InlineData("kv", "System.Threading.ThreadPool.HillClimbing.Disable", "true")]
     [InlineData("kv", "System.Threading.ThreadPool.UnfairSemaphoreSpinLimit", "8")]
     [InlineData("kv", "System.GC.DGen0GrowthPercent", "400")]
+    [InlineData("kv", "System.GC.LOHThreshold", "262144")]
     [InlineData("kv", "System.Runtime.TieredCompilation.CallCountThreshold", "1024")]
     [InlineData("kv", "System.Runtime.TieredPGO", "false")]
     [InlineData("OrleansKv.Client.Api", "System.Runtime.TieredPGO", "false")]
