@@ -7,7 +7,7 @@ namespace OrleansKv.Consensus;
 [GenerateSerializer, Alias("kv.ConsensusStep")]
 internal enum ConsensusStep
 {
-    /// <summary>A coordinator gives an operation to a proposer. All other steps go from a proposer to an acceptor.</summary>
+    /// <summary>A coordinator gives an operation to a proposer. All other steps go to an acceptor.</summary>
     Propose,
 
     /// <summary>Phase 1 for all keys of the bucket in the range: promise a new term.</summary>
@@ -24,6 +24,9 @@ internal enum ConsensusStep
 
     /// <summary>For a read: say that no later term has a promise.</summary>
     Confirm,
+
+    /// <summary>For a quorum read: return the key's record if it is known to be a vote. Sent only from feature level 3 on.</summary>
+    Learn,
 }
 
 /// <summary>A step for a key of a bucket with N replicas, by one version of its range.</summary>
@@ -37,7 +40,7 @@ internal sealed record ConsensusRequest(
     [property: Id(5)] long Ballot = 0) : LinkMessage
 {
     /// <summary>
-    /// In a query: the ballot that the proposer holds. Only a later record is sent. In a list: the first hash. In an accept:
+    /// In a query or a quorum read: a record is sent only if its ballot is above this one. In a list: the first hash. In an accept:
     /// <see cref="ConsensusReply.DamagedBallot"/> if the query before it met a damaged record.
     /// </summary>
     [Id(6)]
@@ -84,7 +87,7 @@ internal enum ConsensusStatus
     /// <summary>The two nodes have different versions of the range.</summary>
     StaleRing,
 
-    /// <summary>The replica may have forgotten a vote, and is not rebuilt yet.</summary>
+    /// <summary>The replica may have forgotten a vote, and is not rebuilt yet. In a quorum read: its record does not count.</summary>
     NoVote,
     StoreFull,
     StoreFailed,
@@ -113,6 +116,8 @@ internal sealed record ConsensusReply([property: Id(0)] ConsensusStatus Status, 
     public const long DamagedBallot = 1;
 
     public static ConsensusReply Ok { get; } = new(ConsensusStatus.Ok);
+
+    public static ConsensusReply NoVote { get; } = new(ConsensusStatus.NoVote);
 
     /// <summary>The reply to a query for a damaged record.</summary>
     public static ConsensusReply Damaged { get; } = new(ConsensusStatus.NoVote, DamagedBallot);

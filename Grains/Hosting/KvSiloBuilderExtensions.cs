@@ -215,6 +215,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<ICoordinatorGrain>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<ICommandRunner>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<ConsensusCalls>().AddSingleton<AnswerPages>().AddSingleton<Registers>().AddSingleton<LinearizableRequests>();
+        services.AddSingleton<LearnerReads>();
         services.AddSingleton<TableChoice>().AddSingleton<LockQueue>().AddSingleton<TransactionRunner>().AddSingleton<ClientTransactions>();
         services.AddSingleton<ITransactionRunner>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<IScriptRecords, ScriptRecords>().TryAddSingleton<ScriptThreads>();

@@ -14,6 +14,11 @@ internal interface ICommitObserver
     /// <summary>The commits of one key come in the order in which the store took them.</summary>
     void OnCommitted(in Commit commit);
 
+    /// <summary>Anti-entropy has brought a set that the store is about to get. No read can have seen it yet.</summary>
+    void OnCopying(ObjectKey key, VersionSet set)
+    {
+    }
+
     /// <summary>A write has failed, but the store may hold it.</summary>
     void OnOutcomeUnknown()
     {

@@ -89,6 +89,8 @@ internal sealed partial class Replica
         if (flight.BeginWrite(set))
         {
             node.Horizon?.NoteRecord();
+            if (cause == CommitCause.Exchange)
+                foreach (var observer in observers) observer.OnCopying(key, set);
             var (isFollowed, isKept) = (node.Journal?.Follows(key.Bucket) == true, node.History?.IsKept == true);
             // Two exchanges may bring the same set at once.
             var isRepeat = cause == CommitCause.Exchange && ReferenceEquals(flight.Newest, set);

@@ -9,8 +9,10 @@
 //    a late message cannot bring such a key back.
 // 5. A replica that may have lost a vote, or that has another version of the range than the proposer, does not vote.
 // 6. No vote leaves the node while a backup's cut holds it.
+// 7. A quorum read gets a record only if every proposer of a later term that has asked for the key here has seen it, or a later one. That
+//    holds for an accepted record, and for any record above the promise. A copy from repair may have come after such a proposer's query.
 
-using System.Runtime.InteropServices;
+using System.Collections.Concurrent;
 using OrleansKv.Storage;
 using OrleansKv.Topology.Ring;
 
@@ -18,15 +20,18 @@ namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>
 /// A replica's votes for linearizable buckets. Promises and floors are records of the range, so they move and are rebuilt with it. Used
-/// in the replica's turns only.
+/// in the replica's turns, except where a method says otherwise.
 /// </summary>
 internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserver
 {
     private const int KeysPerPage = 256;
 
+    /// <summary>A proposer would send a coordinator less than this where commands read a part of the value.</summary>
+    private const int MaxLearnedBytes = 32 * 1024;
+
     private static readonly TimeSpan LongestRaise = TimeSpan.FromSeconds(2);
 
-    private readonly Dictionary<string, AcceptorState> _buckets = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, AcceptorState> _buckets = new(StringComparer.Ordinal);
     private readonly List<Task> _writes = [];
     private int _sweepAt;
 
@@ -61,6 +66,7 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         if (node.History is { HasCut: true } early) await early.Released;
         var state = StateOf(request.Key.Bucket);
         if (!state.IsLoaded) await LoadAsync(state);
+        if (request.Step == ConsensusStep.Learn) return await LearnAsync(request, state);
         if (Refuse(request, state) is { } refusal) return refusal;
         // Votes that wait for a promise have not reached the store's bounded queue. On a hung disk they would pile up.
         if (state.Promise.Raising is { IsCompleted: false } && node.Time.GetElapsedTime(state.Promise.RaisingSince) > LongestRaise)
@@ -85,6 +91,14 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         return Abstain(request) ?? reply;
     }
 
+    /// <summary>Answers a quorum read at once, on any thread; null where that takes a turn.</summary>
+    /// <remarks><paramref name="isSent"/>: whether the reply goes to another node.</remarks>
+    public ConsensusReply? TryLearn(ConsensusRequest request, bool isSent) =>
+        _buckets.TryGetValue(request.Key.Bucket, out var state) && state.IsLoaded && Abstain(request) is null
+        && Replica.Reads.TryRead(request.Key, request.RingVersion) is { } read
+            ? VoteOf(request, state, read, isSent)
+            : null;
+
     /// <summary>Raises the floor, so that a record may be forgotten. False if the store did not take that.</summary>
     public async Task<bool> RaiseFloorAsync(string bucket, long ballot) =>
         await RaiseAsync(StateOf(bucket).Floor, ballot) == WriteStatus.Stored;
@@ -99,6 +113,29 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         if (rising is null) return;
         rising.Ballot = Math.Max(rising.Ballot, RegisterRecords.BallotOf(commit.Set));
         if (commit.Set.IsNothing) rising.Durable = 0;
+    }
+
+    /// <summary>A copy of the promise counts too. The promise may have been lost, and the records from before it be copies.</summary>
+    public void OnCopying(ObjectKey key, VersionSet set)
+    {
+        if (set.IsRegister()) StateOf(key.Bucket).NoteCopies(RegisterRecords.BallotOf(set));
+    }
+
+    private async ValueTask<ConsensusReply> LearnAsync(ConsensusRequest request, AcceptorState state) =>
+        Abstain(request) ?? VoteOf(request, state, await Replica.Reads.ReadAsync(request.Key, request.RingVersion), isSent: true);
+
+    /// <summary>All of this is checked after the read, because each fact may have changed during it.</summary>
+    private ConsensusReply VoteOf(ConsensusRequest request, AcceptorState state, ReadReply read, bool isSent)
+    {
+        if (read is not { Status: ReadStatus.Found or ReadStatus.Missing, IsUnsure: false, Deletion: null }) return ConsensusReply.NoVote;
+        if (Abstain(request) is not null || node.History is { HasCut: true }) return ConsensusReply.NoVote;
+        if (read.Set is not { } record) return ConsensusReply.Ok;
+        if (!record.IsRegister() || !state.IsVote(RegisterRecords.BallotOf(record))) return ConsensusReply.NoVote;
+        // The coordinator may have missed a deletion that is finished.
+        if (node.Deletions.CutoffOf(request.Key) is > 0 and var cutoff && record.Siblings[0].Written.UnixMilliseconds <= cutoff)
+            return ConsensusReply.NoVote;
+        var reply = ReplyOf(record, request.Known);
+        return isSent && reply.Bytes() > MaxLearnedBytes ? ConsensusReply.NoVote : reply;
     }
 
     private static ConsensusReply ReplyOf(WriteStatus status) => status switch
@@ -123,6 +160,8 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
     {
         foreach (var rising in (RisingBallot[])[state.Promise, state.Floor])
             if (await ReadAsync(rising.Key) is { } stored) rising.Ballot = Math.Max(rising.Ballot, stored.Ballot);
+        // The store does not say how its records came.
+        state.NoteCopies(state.Promise.Ballot);
         state.IsLoaded = true;
     }
 
@@ -168,22 +207,29 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         return write;
     }
 
-    private AcceptorState StateOf(string bucket)
-    {
-        var (owner, range) = (RegisterRecords.OwnerOf(bucket), Replica.Id.Range);
-        return CollectionsMarshal.GetValueRefOrAddDefault(_buckets, owner, out _) ??=
-            new AcceptorState(new(RegisterRecords.PromiseOf(owner, range)), new(RegisterRecords.FloorOf(owner, range)));
-    }
+    private AcceptorState StateOf(string bucket) => _buckets.GetOrAdd(
+        RegisterRecords.OwnerOf(bucket),
+        static (owner, range) => new(new(RegisterRecords.PromiseOf(owner, range)), new(RegisterRecords.FloorOf(owner, range))),
+        Replica.Id.Range);
 
+    /// <summary>Quorum reads look at it on any thread.</summary>
     private sealed record AcceptorState(RisingBallot Promise, RisingBallot Floor)
     {
-        public bool IsLoaded { get; set; }
+        /// <summary>A record up to this ballot may be a copy.</summary>
+        private long _copiedUpTo;
+
+        public bool IsLoaded { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+        public void NoteCopies(long upTo) => Volatile.Write(ref _copiedUpTo, Math.Max(_copiedUpTo, upTo));
+
+        /// <summary>Both bounds only rise. So a record that was read before the call is judged no less strictly.</summary>
+        public bool IsVote(long ballot) => ballot > Math.Min(Volatile.Read(ref _copiedUpTo), Promise.Ballot);
     }
 
     /// <summary>A promise or a floor: the ballot that binds now, and the part of it that is stored.</summary>
     private sealed record RisingBallot(ObjectKey Key)
     {
-        public long Ballot { get; set; }
+        public long Ballot { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
         public long Durable { get; set; }
 

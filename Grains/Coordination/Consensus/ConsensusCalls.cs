@@ -44,8 +44,18 @@ internal sealed class ConsensusCalls(Peers peers, NodeLinks links, ILogger<Conse
 
     public static ConsensusReply ReplyOf(LinkMessage message) => message as ConsensusReply ?? Silent;
 
+    /// <inheritdoc cref="Acceptor.TryLearn"/>
+    public ConsensusReply? TryLearn(ConsensusRequest request, bool isSent) =>
+        _ranges.TryGetValue(request.Range, out var range) ? range.Acceptor.TryLearn(request, isSent) : null;
+
+    public void Serve(NodeLink caller, long id, ConsensusRequest request)
+    {
+        if (request.Step == ConsensusStep.Learn && TryLearn(request, isSent: true) is { } vote) caller.Post(id, vote);
+        else _ = ServeAsync(caller, id, request);
+    }
+
     /// <summary>Takes a step in the replica's turns, and replies from there.</summary>
-    public async Task ServeAsync(NodeLink caller, long id, ConsensusRequest request)
+    private async Task ServeAsync(NodeLink caller, long id, ConsensusRequest request)
     {
         var isProposal = request.Step == ConsensusStep.Propose;
         if (isProposal) Proposals.Begin(0);

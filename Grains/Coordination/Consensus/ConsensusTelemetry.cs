@@ -12,14 +12,15 @@ internal static class ConsensusMetrics
         KvMetrics.Meter, "kv.consensus.unknown", "{operation}", "Writes to linearizable buckets that ended with an unknown outcome.");
 
     private static readonly KnownCounter Rounds = new(
-        KvMetrics.Meter, "kv.consensus.rounds", "{round}", "Round trips from a proposer to its acceptors. Only prepare and accept sync.",
-        "kv.step", "prepare", "query", "accept", "confirm");
+        KvMetrics.Meter, "kv.consensus.rounds", "{round}", "Round trips to a key's acceptors. Only prepare and accept sync.",
+        "kv.step", "prepare", "query", "accept", "confirm", "learn");
 
     public static void RoundBegan(ConsensusStep step) => Rounds.Add(1, step switch
     {
         ConsensusStep.Prepare => "prepare",
         ConsensusStep.Query => "query",
         ConsensusStep.Accept => "accept",
+        ConsensusStep.Learn => "learn",
         _ => "confirm",
     });
 }

@@ -9,7 +9,7 @@ using OrleansKv.Topology.Ring;
 namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>Turns client requests for linearizable buckets into operations on registers, and their answers into results.</summary>
-internal sealed class LinearizableRequests(Registers registers, CurrentRing ring)
+internal sealed class LinearizableRequests(Registers registers, LearnerReads reads, CurrentRing ring)
 {
     private long RingVersion => ring.Snapshot.Version;
 
@@ -27,7 +27,7 @@ internal sealed class LinearizableRequests(Registers registers, CurrentRing ring
 
     public async Task<GetResult> GetAsync(DataTarget target)
     {
-        var (error, answer, at) = await registers.RunAsync(target, RegisterOperation.Read);
+        var (error, answer, at) = await reads.RunAsync(target, RegisterOperation.Read);
         if (error is null) CoordinationMetrics.ReadFound(answer!.Content is null ? 0 : 1);
         if (answer?.Content is not { } content) return new GetResult(error, [], null, null) { RingVersion = RingVersion };
         if (!ValueChecksum.Verify(content)) throw new InvalidDataException("A value did not match its checksum on arrival.");
@@ -63,7 +63,7 @@ internal sealed class LinearizableRequests(Registers registers, CurrentRing ring
 
     public async Task<DataResult> ReadCounterAsync(DataTarget target)
     {
-        var result = await registers.RunAsync(target, RegisterOperation.Read);
+        var result = await reads.RunAsync(target, RegisterOperation.Read);
         if (result.Answer?.Content is not { } content) return CounterOf(result, null);
         var number = Register.NumberOf(content);
         return CounterOf(number is null ? Invalid("The value is not a whole number.") : result, number);
@@ -72,8 +72,10 @@ internal sealed class LinearizableRequests(Registers registers, CurrentRing ring
     public async Task<DataResult> DeleteCounterAsync(DataTarget target, string? id) =>
         CounterOf(await RunAsync(target, new(RegisterAction.Delete), id, isRepeat: false), null);
 
-    public Task<RegisterResult> RunCommandsAsync(DataTarget target, CommandBatch batch, CommandEffect effect) => registers.RunAsync(
-        target, new(effect == CommandEffect.Reads ? RegisterAction.Read : RegisterAction.Commands) { Commands = batch });
+    public Task<RegisterResult> RunCommandsAsync(DataTarget target, CommandBatch batch, CommandEffect effect) =>
+        effect == CommandEffect.Reads
+            ? reads.RunAsync(target, new(RegisterAction.Read) { Commands = batch })
+            : registers.RunAsync(target, new(RegisterAction.Commands) { Commands = batch });
 
     private static long MillisecondsOf(TimeSpan? ttl) => (long)(ttl?.TotalMilliseconds ?? 0);
 

@@ -1,5 +1,4 @@
 using OrleansKv.Coordination.Quorums;
-using OrleansKv.Topology.Membership;
 using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Coordination.Reads;
@@ -37,7 +36,9 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
         var range = KeySpace.RangeOf(_position, table.Ring.KeyRanges);
         var homes = table.HomeReplicas(range, target.Bucket.N);
         if (needed.Count >= homes.Length) return null;
-        var asked = required.IsEmpty ? Choose(homes, needed.Count, turn) : Choose(required, required.Length, turn);
+        var asked = required.IsEmpty
+            ? NearestReplicas.Choose(_peers, homes, needed.Count, turn)
+            : NearestReplicas.Choose(_peers, required, required.Length, turn);
         var isLarge = reader.ValueSizes.Find(_position) >= _peers.Options.DigestReadFromBytes;
         if (PatienceWith(asked, table.MayMissWrites(target), isLarge) is not { } patience
             || patience >= Waits.Replica(_peers, target.Deadline)) return null;
@@ -110,42 +111,6 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
         }
 
         return patience;
-    }
-
-    /// <summary>
-    /// The replicas of the best standing. Among those, this node's own, then the ones that are about as fast as the fastest of the others,
-    /// by turns, then the rest.
-    /// </summary>
-    private ImmutableArray<ReplicaReference> Choose(ImmutableArray<ReplicaReference> homes, int count, uint turn)
-    {
-        Span<(Standing Standing, int Speed, int Turn, int Place)> ranks = stackalloc (Standing, int, int, int)[homes.Length];
-        var (own, fastest) = (-1, TimeSpan.MaxValue);
-        for (var i = 0; i < homes.Length; i++)
-        {
-            ranks[i] = (_peers.StandingOf(homes[i].Node), 0, 0, i);
-            if (homes[i].Node == _peers.Node) own = i;
-            else if (MedianOf(i) is var median && median < fastest && ranks[i].Standing == Standing.Well) fastest = median;
-        }
-
-        var others = own < 0 ? homes.Length : homes.Length - 1;
-        // A read that joins a batch costs no message.
-        for (var i = 0; i < homes.Length; i++)
-            if (i != own && homes[i].IsGathering) turn = (uint)AmongOthers(i);
-        for (var i = 0; i < homes.Length; i++)
-        {
-            if (i == own) continue;
-            ranks[i].Speed = MedianOf(i) / 2 > fastest ? 2 : 1;
-            ranks[i].Turn = (AmongOthers(i) + others - (int)(turn % others)) % others;
-        }
-
-        ranks.Sort();
-        var chosen = ImmutableArray.CreateBuilder<ReplicaReference>(count);
-        foreach (var rank in ranks[..count]) chosen.Add(homes[rank.Place]);
-        return chosen.MoveToImmutable();
-
-        TimeSpan MedianOf(int place) => homes[place].Calls.Latency(isLarge: false).Median;
-
-        int AmongOthers(int place) => own >= 0 && place > own ? place - 1 : place;
     }
 
     /// <summary>Null when the replica fails: the read of all home replicas finds out what there is to say of it.</summary>
