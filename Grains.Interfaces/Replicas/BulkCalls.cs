@@ -92,8 +92,12 @@ internal readonly record struct BulkMint(
 /// </summary>
 [GenerateSerializer, Immutable, Alias("kv.BulkMinted")]
 internal readonly record struct BulkMinted(
-    [property: Id(0)] WriteStatus Status, [property: Id(1)] CallBatch? Set, [property: Id(2)] int Sibling);
+    [property: Id(0)] WriteStatus Status,
+    [property: Id(1)] CallBatch? Set,
+    [property: Id(2)] int Sibling,
+    [property: Id(3)] ulong Replaces = 0);
 
 /// <summary>The set of a <see cref="BulkMinted"/>, for another home replica.</summary>
 [GenerateSerializer, Immutable, Alias("kv.BulkMerge")]
-internal readonly record struct BulkMerge([property: Id(0)] BulkKey Key, [property: Id(1)] CallBatch Set);
+internal readonly record struct BulkMerge(
+    [property: Id(0)] BulkKey Key, [property: Id(1)] CallBatch Set, [property: Id(2)] ulong Replaces = 0);

@@ -134,6 +134,10 @@ internal sealed record WriteReply(
     /// <summary>Where a condition has failed, and the command asks for it: the writes that the replica knew of.</summary>
     [Id(3)]
     internal CausalContext? Seen { get; init; }
+
+    /// <summary>The fingerprint of a record whose merge with the set gives just the set; 0 for none, as below feature level 3.</summary>
+    [Id(4)]
+    internal ulong Replaces { get; init; }
 }
 
 /// <summary>How a replica answered a write.</summary>
@@ -239,6 +243,10 @@ internal sealed record MergeCommand(
     /// <summary>When the bucket last changed its kind, by the coordinator's catalog. A replica that knows better refuses.</summary>
     [Id(7)]
     internal long? KindVersion { get; init; }
+
+    /// <inheritdoc cref="WriteReply.Replaces"/>
+    [Id(8)]
+    internal ulong Replaces { get; init; }
 }
 
 /// <summary>A replica's answer to a read.</summary>

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Backup;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination.Buckets;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Quorums;
@@ -55,12 +56,13 @@ internal sealed class KeyRangeGrain(
     {
         if (id.Range >= ring.Snapshot.KeyRanges)
             throw new InvalidOperationException($"The ring has {ring.Snapshot.KeyRanges} key ranges; there is no range {id.Range}.");
-        var (range, buckets) = (await store.OpenRangeAsync(id.Range, cancellationToken), Get<BucketLookup>());
+        var (range, buckets, peers) = (await store.OpenRangeAsync(id.Range, cancellationToken), Get<BucketLookup>(), Get<Peers>());
         Indexes = new ReplicaIndexes(Get<NodeIndex>(), id.Range, range) { Completeness = completeness };
         var node = new ReplicaNode(store, failure, completeness, ring, clock, time, options, buckets.StateOf, Get<NodeMemory>())
         {
-            Deletions = Get<Peers>().Deletions,
-            Catalog = Get<Peers>().Catalog,
+            Deletions = peers.Deletions,
+            Catalog = peers.Catalog,
+            MayNameRecords = () => peers.Level >= FeatureLevel.PeerProof,
             Journal = services.GetService<NodeJournals>(),
             History = services.GetService<NodeHistory>(),
             Witness = services.GetService<IWitness>(),
@@ -73,20 +75,20 @@ internal sealed class KeyRangeGrain(
         acceptor.Replica = _replica = new Replica(id, range, node, merging, buckets.HasType, observers: [Indexes, hints, acceptor], logger)
         {
             Keys = Indexes,
-            MintLock = new MintLock(id.Range, Get<Peers>()),
+            MintLock = new MintLock(id.Range, peers),
         };
         _check = new(_replica, Indexes, ring, buckets, Get<QuorumReader>(), Get<AntiEntropyOptions>().CallTimeout, time, logger);
-        var reaped = new ReapedRegisters(_replica, completeness, buckets, Get<Peers>(), logger);
+        var reaped = new ReapedRegisters(_replica, completeness, buckets, peers, logger);
         _exchange = new ReplicaExchange(
             _replica, Indexes, _check, acceptor, reaped, Get<TransferPace>(), Get<TransferProgress>(), services.GetService<CatchUp>());
         _handOver = new ReplicaHandOver(_replica, Indexes, _check, hints, ring);
         _reaping = new ReplicaReaping(_replica, Indexes, _check, acceptor, Get<DataTypeOptions>());
-        services.GetService<RangeReapers>()?[id.Range] = new RangeReaper(_replica, Indexes, _check, _reaping, Get<Peers>());
-        _reapedVersions = new(_replica, Indexes, _check, completeness, buckets, Get<Peers>(), Get<AntiEntropyOptions>().CallTimeout);
+        services.GetService<RangeReapers>()?[id.Range] = new RangeReaper(_replica, Indexes, _check, _reaping, peers);
+        _reapedVersions = new(_replica, Indexes, _check, completeness, buckets, peers, Get<AntiEntropyOptions>().CallTimeout);
         services.GetService<ReapedVersionsByRange>()?[id.Range] = _reapedVersions;
         _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, buckets, node.Deletions, logger);
         _backup = new ReplicaBackup(_replica, range, Indexes, completeness, Get<TransferPace>(), services.GetService<NodeHistory>());
-        links.Add(id.Range, new RangeConsensus(acceptor, Indexes, Get<Peers>(), links, Get<AnswerPages>(), Get<ScriptThreads>()));
+        links.Add(id.Range, new RangeConsensus(acceptor, Indexes, peers, links, Get<AnswerPages>(), Get<ScriptThreads>()));
         services.GetService<NodeScan>()?.Add(id.Range, new ReplicaScan(id.Range, _replica.Reads, Indexes, node.Deletions, time));
         replicas.Add(id.Range, _replica);
 

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using OrleansKv.Storage;
+using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Replicas;
 
@@ -74,10 +75,28 @@ internal sealed partial class Replica
     private async ValueTask<VersionSet> ReadNewestAsync(ObjectKey key) => node.Deletions.Apply(
         key, _inFlight.TryGetValue(key, out var flight) && flight.Newest is { } newest ? newest : await ReadStoredAsync(key));
 
-    /// <summary>Whether an accept can do without the stored record. The change feed, a cut and a full disk need it.</summary>
+    /// <summary>Whether an accept can do without the stored record.</summary>
     private bool ReplacesUnread(ObjectKey key, VersionSet record) =>
-        node.Journal?.Follows(key.Bucket) != true && node.History?.HasCut != true && node.Catalog?.MayHoldPlain(key.Bucket) != true
-        && node.Disk != DiskLevel.Exhausted && store.HoldsLower(key, RegisterRecords.BallotOf(record));
+        !NeedsReplaced(key) && RecordFingerprint.BallotOf(store.FindFingerprint(key)) < RegisterRecords.BallotOf(record);
+
+    /// <summary>Whether a merge can. Its minter has merged the set with the same record, and knows nothing of a deletion here.</summary>
+    private bool ReplacesUnread(MergeCommand command) =>
+        command.Replaces != RecordFingerprint.Unknown && !NeedsReplaced(command.Key) && node.Deletions.CutoffOf(command.Key) == 0
+        && store.FindFingerprint(command.Key) == command.Replaces;
+
+    /// <summary>The change feed, a cut and a disk that is filling up compare a write with the record before it.</summary>
+    private bool NeedsReplaced(ObjectKey key) =>
+        node.Journal?.Follows(key.Bucket) == true || node.History?.HasCut == true || node.Disk != DiskLevel.Normal;
+
+    /// <summary>
+    /// Names the stored record if its merge with a new set gives just that set. The other replicas mostly hold the same record, and then
+    /// need not repeat this merge. To be called before the set is committed.
+    /// </summary>
+    private ulong NameReplaced(WriteCommand command, WriteInFlight flight, VersionSet next) =>
+        flight.Stored is { IsNothing: false } stored && node.MayNameRecords()
+        && ReferenceEquals(VersionSets.Sync(stored, next, command.Conflict), next)
+            ? store.FindFingerprint(command.Key)
+            : RecordFingerprint.Unknown;
 
     /// <summary>The one step by which anything reaches the store. Later writes of the key build on the set from this turn on.</summary>
     private async ValueTask CommitAsync(

@@ -16,6 +16,7 @@
 //    coordinators that would count a quorum among the wrong replicas. The range's version is checked again after the key is read, or
 //    the write could land after a new replica has copied the range.
 // 7. Plain versions and linearizable records never overwrite each other. An accept never lowers the ballot of a readable record.
+// 8. A record is replaced unread only if its fingerprint shows that a merge would store the same set.
 
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
@@ -96,7 +97,7 @@ internal sealed partial class Replica(
             if (flight.IsNewKey && !node.Memory.Admits(command.Key, !current.IsNothing || !NodeMemory.AddsValue(command.Key, next)))
                 return Refused(WriteStatus.MemoryFull);
             if (flight.IsNewKey) node.Memory.Created(command.Key, command.Content);
-            minted = new WriteReply(WriteStatus.Stored, next, dot);
+            minted = new WriteReply(WriteStatus.Stored, next, dot) { Replaces = NameReplaced(command, flight, next) };
             var storing = CommitAsync(command.Key, flight, next, command.StandIn);
             if (!storing.IsCompleted && earlier is null && MayTellOf(next, command.Conflict)) early?.SetResult(minted);
             await storing;
@@ -150,7 +151,7 @@ internal sealed partial class Replica(
         try
         {
             Reads.ThrowIfWithheld();
-            var current = flight.Newest ?? await LoadAsync(command.Key, flight, command.Set);
+            var current = flight.Newest ?? (ReplacesUnread(command) ? VersionSet.Empty : await LoadAsync(command.Key, flight, command.Set));
             if (current.IsRegister()) return WriteStatus.NeedsConsensus;
             if (Reads.IsStale(command.RingVersion)) return WriteStatus.StaleRing;
             current = node.Deletions.Apply(command.Key, current);

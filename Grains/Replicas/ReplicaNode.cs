@@ -26,6 +26,9 @@ internal sealed record ReplicaNode(
 
     public NodeHorizon? Horizon { get; init; }
 
+    /// <summary>Whether all nodes can read <see cref="WriteReply.Replaces"/>.</summary>
+    public Func<bool> MayNameRecords { get; init; } = static () => true;
+
     public DiskLevel Disk => Store.Disk?.Level ?? DiskLevel.Normal;
 
     /// <summary>False for a client's write, which has a kind version, if the node may have forgotten the bucket's kind.</summary>

@@ -1,4 +1,5 @@
 using OrleansKv.Storage;
+using OrleansKv.Storage.Log;
 using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Replicas;
@@ -85,6 +86,9 @@ internal sealed class ReplicaReads(
 
     /// <summary>The digest of what the replica holds of a key, on any thread; null where that takes more than a look.</summary>
     public uint? FindDigest(ObjectKey key) => IsWithheld ? null : store.FindDigest(key);
+
+    /// <summary>The ballot of a linearizable key's record, on any thread; null where that takes more than a look.</summary>
+    public long? FindBallot(ObjectKey key) => IsWithheld ? null : RecordFingerprint.BallotOf(store.FindFingerprint(key));
 
     /// <summary>What the store has of a key; null when it has nothing, or nothing that may be passed on.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>

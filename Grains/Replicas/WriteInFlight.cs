@@ -12,6 +12,9 @@ internal sealed class WriteInFlight
     /// <summary>What was loaded, and so is known to be durable; null until loaded, and where that is damaged.</summary>
     public VersionSet? Loaded { get; private set; }
 
+    /// <summary>What the store holds now; null until loaded, and from the first write on.</summary>
+    public VersionSet? Stored => _hasWritten ? null : Loaded;
+
     /// <summary>The writes so far have changed only a register's notes. So an abort that overlaps its prepare makes no event.</summary>
     public bool ShowsLoaded { get; set; }
 

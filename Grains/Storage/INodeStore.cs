@@ -134,8 +134,8 @@ public interface IRangeStore
     /// <exception cref="IOException">The store cannot be read.</exception>
     ValueTask<IReadOnlyList<StoredKey>> ListAsync();
 
-    /// <summary>True only if the key's last completed write left a record with a lower ballot. False where that takes a read.</summary>
-    internal bool HoldsLower(ObjectKey key, long ballot) => false;
+    /// <summary>The <see cref="RecordFingerprint"/> of what the key's last completed write left, on any thread.</summary>
+    internal ulong FindFingerprint(ObjectKey key) => RecordFingerprint.Unknown;
 }
 
 /// <summary>Records that must be durable no later than the writes which follow them. They share those writes' sync.</summary>

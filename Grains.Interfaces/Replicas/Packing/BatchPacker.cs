@@ -35,9 +35,10 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
             .AddRare(reply.Deletion).Add(reply.IsFenced).Add(reply.KindVersion).Add(reply.IsUnsure),
         MintCall call => Add(PackedKind.MintCall).Add(call.Range).Add(call.Command).Add(call.IsOperation).Add(call.TellsEarly),
         MintDone { Reply: var reply } done => Add(PackedKind.MintDone).Add((long)reply.Status).Add(reply.Set).Add(reply.Dot).Add(reply.Seen)
-            .Add(done.LacksValue).Add(done.IsEarly),
+            .Add(done.LacksValue, reply.Replaces).Add(done.IsEarly),
         StoreCall(var range, var merge) => Add(PackedKind.StoreCall).Add(range).Add(merge.Key).Add(merge.Set).Add((long)merge.Conflict)
-            .Add(merge.RingVersion).Add(merge.StandIn).Add(merge.IsNewWrite).Add(merge.RepairTicket).Add(merge.KindVersion),
+            .Add(merge.RingVersion).Add(merge.StandIn).Add(merge.IsNewWrite, merge.Replaces).Add(merge.RepairTicket)
+            .Add(merge.KindVersion),
         MergeDone done => Add(PackedKind.MergeDone).Add((long)done.Status),
         ConsensusRequest call => Add(PackedKind.ConsensusRequest).Add((long)call.Step).Add(call.Range).Add(call.RingVersion).Add(call.N)
             .Add(call.Key).Add(call.Ballot).Add(call.Known).Add(call.Proposal).Add(call.Operation).Add(call.CopyVersion),
@@ -51,7 +52,7 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
             .Add(call.Writes, static (to, each) => to.Add(each.Key).Add(each.Content).Add(each.Context).Add(each.IfAbsent, each.WriteId))
             .Add(call.KindVersion),
         BulkMintDone done => Add(PackedKind.BulkMintDone)
-            .Add(done.Answers, static (to, each) => to.Add((long)each.Status).Add(each.Set).Add(each.Sibling)),
+            .Add(done.Answers, static (to, each) => to.Add((long)each.Status).Add(each.Set, each.Replaces).Add(each.Sibling)),
         BulkMergeCall call => Add(PackedKind.BulkMergeCall).Add(call.Bucket).Add((long)call.Conflict)
             .Add(call.Sets, static (to, each) => to.Add(each)).Add(call.KindVersion),
         BulkMergeDone done => Add(PackedKind.BulkMergeDone).Add(done.Answers, static (to, status) => to.Add((long)status)),
@@ -65,6 +66,9 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
     /// <summary>A second bit of the flag says that an id follows. Without one, the bytes are those of release 0.3.0.</summary>
     private BatchPacker Add(bool isSet, WriteId? id) =>
         id is null ? Add(isSet) : Add(isSet ? 3L : 2L).Add((long)id.Key).Add(id.Fingerprint);
+
+    /// <summary>The same for the fingerprint of a replaced record.</summary>
+    private BatchPacker Add(bool isSet, ulong replaces) => replaces == 0 ? Add(isSet) : Add(isSet ? 3L : 2L).Add((long)replaces);
 
     private BatchPacker Add(RegisterOperation? operation) => operation is null ? Add(false) : Add(true).Add((long)operation.Action)
         .Add(operation.Content).Add(operation.Condition).Add(operation.Ttl).Add(operation.Amount).Add((long)operation.Id)
@@ -114,9 +118,9 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
     private BatchPacker Add(ValueContent? content) => content is null ? Add(false) : Add(true)
         .Add(content.Value).Add(content.ContentType).Add(content.Checksum).Add(content.IsTombstone).Add(content.ExpiresAt);
 
-    private BatchPacker Add(CallBatch? set) => set is null ? Add(false) : Add(true).Add(set.Value);
+    private BatchPacker Add(CallBatch? set, ulong replaces) => set is null ? Add(false) : Add(true, replaces).Add(set.Value);
 
-    private BatchPacker Add(BulkMerge merge) => Add(merge.Key).Add(merge.Set);
+    private BatchPacker Add(BulkMerge merge) => Add(merge.Key).Add(merge.Set, merge.Replaces);
 
     private BatchPacker Add(BulkKey key) => Add(key.Key).Add(key.Range).Add(key.RingVersion);
 

@@ -28,7 +28,7 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
         PackedKind.ReadCall => new ReadCall(Int(), Number(), Key(), (uint?)NumberOrNull()),
         PackedKind.ReadDone => new ReadDone(Read()),
         PackedKind.MintCall => new MintCall(Int(), Write(), Flag(), Flag()),
-        PackedKind.MintDone => new MintDone(new((WriteStatus)Number(), Set(), Dot()) { Seen = Context() }, Flag(), Flag()),
+        PackedKind.MintDone => Minted(),
         PackedKind.StoreCall => new StoreCall(Int(), Store()),
         PackedKind.MergeDone => new MergeDone((WriteStatus)Number()),
         PackedKind.ConsensusRequest => Request(),
@@ -37,8 +37,7 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
             new BulkProbeCall(Text(), Int(), List(static source => source.BulkKey())) { KindVersion = NumberOrNull() },
         PackedKind.BulkProbeDone => new BulkProbeDone(List(static source => new Probed((Holding)source.Number(), (uint)source.Number()))),
         PackedKind.BulkMintCall => new BulkMintCall(Text(), (ConflictPolicy)Number(), Time(), Mints()) { KindVersion = NumberOrNull() },
-        PackedKind.BulkMintDone =>
-            new BulkMintDone(List(static source => new BulkMinted((WriteStatus)source.Number(), source.EncodedSet(), source.Int()))),
+        PackedKind.BulkMintDone => new BulkMintDone(List(static source => source.BulkMinted())),
         PackedKind.BulkMergeCall =>
             new BulkMergeCall(Text(), (ConflictPolicy)Number(), List(static source => source.Merge())) { KindVersion = NumberOrNull() },
         PackedKind.BulkMergeDone => new BulkMergeDone(List(static source => (WriteStatus)source.Number())),
@@ -63,9 +62,16 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
         WriteId = id,
     };
 
+    private MintDone Minted()
+    {
+        var (status, set, dot, seen, lacksValue) = ((WriteStatus)Number(), Set(), Dot(), Context(), FlagWithFingerprint(out var replaces));
+        return new(new(status, set, dot) { Seen = seen, Replaces = replaces }, lacksValue, Flag());
+    }
+
     private MergeCommand Store() => new(Key(), Set()!, (ConflictPolicy)Number(), Number(), StandIn())
     {
-        IsNewWrite = Flag(),
+        IsNewWrite = FlagWithFingerprint(out var replaces),
+        Replaces = replaces,
         RepairTicket = Number(),
         KindVersion = NumberOrNull(),
     };
@@ -155,12 +161,14 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
 
     private ValueContent? Content() => Flag() ? new(Value(), Text(), (uint)Number(), Flag(), NumberOrNull()) : null;
 
-    private CallBatch? EncodedSet() => Flag() ? new(Value()) : null;
+    private CallBatch? EncodedSet(out ulong replaces) => FlagWithFingerprint(out replaces) ? new(Value()) : null;
+
+    private BulkMinted BulkMinted() => new((WriteStatus)Number(), EncodedSet(out var replaces), Int(), replaces);
 
     private ImmutableArray<BulkMint> Mints() =>
         List(static source => new BulkMint(source.BulkKey(), source.Content()!, source.Context(), source.Flag(out var id), id));
 
-    private BulkMerge Merge() => new(BulkKey(), EncodedSet()!);
+    private BulkMerge Merge() => new(BulkKey(), EncodedSet(out var replaces)!, replaces);
 
     private BulkKey BulkKey() => new(Text(), Int(), Number());
 
@@ -180,6 +188,13 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
     {
         var bits = Number();
         id = (bits & 2) == 0 ? null : new((ulong)Number(), (uint)Number());
+        return (bits & 1) != 0;
+    }
+
+    private bool FlagWithFingerprint(out ulong replaces)
+    {
+        var bits = Number();
+        replaces = (bits & 2) == 0 ? 0 : (ulong)Number();
         return (bits & 1) != 0;
     }
 

@@ -72,6 +72,7 @@ internal sealed class BulkReplicas(Peers peers)
             {
                 IsNewWrite = true,
                 KindVersion = call.KindVersion,
+                Replaces = merge.Replaces,
             };
             return peers.Own(merge.Key.Range).MergeAsync(command);
         }));
@@ -89,7 +90,7 @@ internal sealed class BulkReplicas(Peers peers)
         if (set.Find(reply.Dot) is null) return new(WriteStatus.HoldsOther, null, 0);
         var sibling = 0;
         while (set.Siblings[sibling].Dot != reply.Dot) sibling++;
-        return new(reply.Status, Encode(set), sibling);
+        return new(reply.Status, Encode(set), sibling, reply.Replaces);
     }
 
     /// <summary>Encodes a version set as the log does.</summary>

@@ -138,8 +138,8 @@ internal sealed class BulkWrite(QuorumWriter writer, DataTarget target, ILogger 
 
     private async Task MergeAsync(ReplicaReference node, List<Item> items)
     {
-        var call = CallAsync(node, new BulkMergeCall(
-            target.Key.Bucket, target.Bucket.Conflict, [.. items.Select(static item => new BulkMerge(item.Key, item.Minted.Set!))]));
+        var merges = items.Select(static item => new BulkMerge(item.Key, item.Minted.Set!, item.Minted.Replaces));
+        var call = CallAsync(node, new BulkMergeCall(target.Key.Bucket, target.Bucket.Conflict, [.. merges]));
         var answers = (await WaitAsync(call, StoreWait()) as BulkMergeDone)?.Answers ?? [];
         for (var i = 0; i < items.Count; i++)
         {

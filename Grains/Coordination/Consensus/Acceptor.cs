@@ -93,11 +93,14 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
 
     /// <summary>Answers a quorum read at once, on any thread; null where that takes a turn.</summary>
     /// <remarks><paramref name="isSent"/>: whether the reply goes to another node.</remarks>
-    public ConsensusReply? TryLearn(ConsensusRequest request, bool isSent) =>
-        _buckets.TryGetValue(request.Key.Bucket, out var state) && state.IsLoaded && Abstain(request) is null
-        && Replica.Reads.TryRead(request.Key, request.RingVersion) is { } read
-            ? VoteOf(request, state, read, isSent)
-            : null;
+    public ConsensusReply? TryLearn(ConsensusRequest request, bool isSent)
+    {
+        if (!_buckets.TryGetValue(request.Key.Bucket, out var state) || !state.IsLoaded || Abstain(request) is not null) return null;
+        // The index has the ballot. Only the value, and its time where a deletion may cover it, take the record.
+        if (request.Known == long.MaxValue && node.Deletions.CutoffOf(request.Key) == 0 && Replica.Reads.FindBallot(request.Key) is { } ballot)
+            return MayTell(request) && state.IsVote(ballot) ? new(ConsensusStatus.Ok, ballot) : ConsensusReply.NoVote;
+        return Replica.Reads.TryRead(request.Key, request.RingVersion) is { } read ? VoteOf(request, state, read, isSent) : null;
+    }
 
     /// <summary>Raises the floor, so that a record may be forgotten. False if the store did not take that.</summary>
     public async Task<bool> RaiseFloorAsync(string bucket, long ballot) =>
@@ -124,14 +127,17 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
     private async ValueTask<ConsensusReply> LearnAsync(ConsensusRequest request, AcceptorState state) =>
         Abstain(request) ?? VoteOf(request, state, await Replica.Reads.ReadAsync(request.Key, request.RingVersion), isSent: true);
 
-    /// <summary>All of this is checked after the read, because each fact may have changed during it.</summary>
+    /// <summary>Checked after the read too, because each fact may have changed during it.</summary>
+    private bool MayTell(ConsensusRequest request) =>
+        Abstain(request) is null && node.History?.HasCut != true && !Replica.Reads.IsUnsure(request.Key.Bucket, request.RingVersion);
+
     private ConsensusReply VoteOf(ConsensusRequest request, AcceptorState state, ReadReply read, bool isSent)
     {
-        if (read is not { Status: ReadStatus.Found or ReadStatus.Missing, IsUnsure: false, Deletion: null }) return ConsensusReply.NoVote;
-        if (Abstain(request) is not null || node.History is { HasCut: true }) return ConsensusReply.NoVote;
+        if (read is not { Status: ReadStatus.Found or ReadStatus.Missing, IsUnsure: false } || !MayTell(request))
+            return ConsensusReply.NoVote;
         if (read.Set is not { } record) return ConsensusReply.Ok;
         if (!record.IsRegister() || !state.IsVote(RegisterRecords.BallotOf(record))) return ConsensusReply.NoVote;
-        // The coordinator may have missed a deletion that is finished.
+        // The coordinator may have missed the deletion.
         if (node.Deletions.CutoffOf(request.Key) is > 0 and var cutoff && record.Siblings[0].Written.UnixMilliseconds <= cutoff)
             return ConsensusReply.NoVote;
         var reply = ReplyOf(record, request.Known);

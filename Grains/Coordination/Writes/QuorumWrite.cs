@@ -338,6 +338,7 @@ internal sealed class QuorumWrite
         {
             IsNewWrite = true,
             KindVersion = _target.KindVersion,
+            Replaces = minted.Replaces,
         };
         _bytes = minted.Set!.ValueBytes();
         for (int i = 0, asked = _places.Count; i < asked; i++)

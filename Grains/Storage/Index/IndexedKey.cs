@@ -110,8 +110,11 @@ internal enum KeyTraits : byte
 /// <summary>A key with the place of its newest record. A store without a log gives only a length above 0, and the digest.</summary>
 internal readonly record struct PlacedKey(IndexedKey State, RecordPlace Place)
 {
-    /// <summary>Ends the name in an entry. No text has this byte.</summary>
-    private const byte NameEnd = byte.MaxValue;
+    /// <summary>One of these ends the name in an entry, and says whether a fingerprint follows. No text has them.</summary>
+    private const byte NameEnd = 255, NameEndBeforeFingerprint = 254;
+
+    /// <inheritdoc cref="RecordFingerprint"/>
+    public ulong Fingerprint { get; init; }
 
     public PlacedKey AsDamaged() => this with { Place = Place with { Length = 0 } };
 
@@ -142,14 +145,22 @@ internal readonly record struct PlacedKey(IndexedKey State, RecordPlace Place)
         }
     }
 
-    public RowWriter Write(RowWriter to) =>
-        State.WriteState(to.Name(State.Key).Byte(NameEnd)).Number(Place.Segment).Number(Place.Offset).Number(Place.Length);
+    public RowWriter Write(RowWriter to)
+    {
+        to.Name(State.Key);
+        if (Fingerprint == RecordFingerprint.Unknown) to.Byte(NameEnd);
+        else to.Byte(NameEndBeforeFingerprint).Fixed64(Fingerprint);
+        return State.WriteState(to).Number(Place.Segment).Number(Place.Offset).Number(Place.Length);
+    }
 
-    private static ReadOnlySpan<byte> ReadName(scoped ref RowReader entry) => entry.Bytes(entry.Rest.IndexOf(NameEnd) + 1)[..^1];
+    private static ReadOnlySpan<byte> ReadName(scoped ref RowReader entry) =>
+        entry.Bytes(entry.Rest.IndexOfAny(NameEnd, NameEndBeforeFingerprint));
 
     private static PlacedKey Read(ObjectKey key, ref RowReader entry)
     {
+        var fingerprint = entry.Byte() == NameEndBeforeFingerprint ? entry.Fixed64() : RecordFingerprint.Unknown;
         var state = IndexedKey.Read(key, ref entry);
-        return new PlacedKey(state, new RecordPlace((int)entry.Number(), (int)entry.Number(), (int)entry.Number(), state.Digest));
+        var place = new RecordPlace((int)entry.Number(), (int)entry.Number(), (int)entry.Number(), state.Digest);
+        return new PlacedKey(state, place) { Fingerprint = fingerprint };
     }
 }

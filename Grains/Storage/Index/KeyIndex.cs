@@ -30,7 +30,10 @@ namespace OrleansKv.Storage.Index;
 internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
 {
     /// <summary>Raise it with any change of the rows. An index of another format is rebuilt.</summary>
-    private const int Format = 1;
+    private const int Format = 2;
+
+    /// <summary>Its rows are valid in the present format too. They only lack fingerprints.</summary>
+    private const int OldestFormat = 1;
 
     /// <summary>With so many full buffers, writers wait for the spill.</summary>
     private const int MaxBuffers = 4;
@@ -160,7 +163,7 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
         var marker = new RowReader(engine.Get(RowWriter.Key(RowKind.Marker, 0).Span));
         using (var any = engine.Seek([0], [byte.MaxValue]))
             if (!any.MoveNext()) return false;
-        if (marker.Rest.IsEmpty || marker.Number() != Format) throw new IOException("It has another format.");
+        if (marker.Rest.IsEmpty || marker.Number() is < OldestFormat or > Format) throw new IOException("It has another format.");
         (Run, Position) = (marker.Number() + 1, new LogPosition((int)marker.Number(), (int)marker.Number(), marker.Fixed64()));
         MissingSegments = marker.Number();
         foreach (var kind in new[] { RowKind.Bucket, RowKind.Segment })

@@ -11,7 +11,7 @@ internal sealed class IndexReplay(RecoveredLog log, ILogger logger)
     /// <summary>Progress is logged every few seconds' worth of records or bytes.</summary>
     private const long RecordsPerReport = 500_000, BytesPerReport = 2L << 30;
 
-    private readonly List<(int Range, ObjectKey Key, RecordPlace Place, VersionSet? Set)> _waiting = [];
+    private readonly List<(int Range, PlacedKey Record)> _waiting = [];
     private long _waitingBytes, _records, _bytes, _allBytes, _reports;
     private bool _isDiskFull;
 
@@ -39,9 +39,10 @@ internal sealed class IndexReplay(RecoveredLog log, ILogger logger)
         log.End = log.End.After(key, place);
         // A record that once could not be read may be whole again.
         if (log.Flushed.Covers(place) && (log.Usage.Of(place.Segment).DamagedKeys == 0 || Removal.Is(key, place))) return;
-        var needsSet = IndexedKey.NeedsSet(key, place.Digest) || VersionSetCodec.MayHaveIntent(body);
+        // A register's set has its ballot and its intent. Most other records have one sibling.
+        var needsSet = IndexedKey.NeedsSet(key, place.Digest) || VersionSetCodec.CountSiblings(body) == RegisterRecords.Siblings;
         var set = needsSet && VersionSetCodec.TryRead(body, out var read) ? read : null;
-        _waiting.Add((range, key, place, set));
+        _waiting.Add((range, new(IndexedKey.Of(key, place.Digest, set), place) { Fingerprint = RecordFingerprint.Of(body, set) }));
         _waitingBytes += place.Length;
     }
 
@@ -50,17 +51,18 @@ internal sealed class IndexReplay(RecoveredLog log, ILogger logger)
     public async ValueTask ApplyAsync(bool hasFoundDamage)
     {
         if (_waiting.Count == 0) return;
-        await log.Index.PrefetchAsync(_waiting.Select(static each => (each.Range, each.Key)));
+        await log.Index.PrefetchAsync(_waiting.Select(static each => (each.Range, each.Record.State.Key)));
         await ChangeAsync(() =>
         {
-            foreach (var (range, key, place, set) in _waiting)
+            foreach (var (range, record) in _waiting)
             {
-                if (!log.Flushed.Covers(place)) log.Enter(range, key, place, set, isWrite: false);
+                var (key, place) = (record.State.Key, record.Place);
+                if (!log.Flushed.Covers(place)) log.Enter(range, record, isWrite: false);
                 else if (log.Index[range].Find(key)?.Place is { IsDamaged: true } marked && marked.Position == place.Position)
-                    log.Index[range].Set(key, new PlacedKey(IndexedKey.Of(key, place.Digest, set), place));
+                    log.Index[range].Set(key, record);
             }
 
-            if (!log.Flushed.Covers(_waiting[^1].Place)) log.Index.Position = hasFoundDamage ? default : log.End;
+            if (!log.Flushed.Covers(_waiting[^1].Record.Place)) log.Index.Position = hasFoundDamage ? default : log.End;
         });
         (_records, _bytes, _waitingBytes) = (_records + _waiting.Count, _bytes + _waitingBytes, 0);
         _waiting.Clear();

@@ -12,8 +12,6 @@ internal sealed class LogRangeStore(
 
     public RangeKeys Keys => state.Index[range];
 
-    public BallotCeilings Ballots { get; } = new(state.End);
-
     public IDotCounter Counter { get; } = new LogDotCounter(epochs);
 
     /// <summary>Reads what the store or the system has in memory.</summary>
@@ -23,9 +21,9 @@ internal sealed class LogRangeStore(
         return Keys.TryFind(key, out var found) && (found is not { Place: var place } || TryReadCached(key, place, out set));
     }
 
-    public uint? FindDigest(ObjectKey key) => FindHeld(key)?.Digest;
+    public uint? FindDigest(ObjectKey key) => FindHeld(key)?.Place.Digest;
 
-    public bool HoldsLower(ObjectKey key, long ballot) => FindHeld(key) is { } place && Ballots.IsBelow(key.Bucket, place, ballot);
+    public ulong FindFingerprint(ObjectKey key) => FindHeld(key)?.Fingerprint ?? RecordFingerprint.Unknown;
 
     public ValueTask<uint> WriteAsync(ObjectKey key, VersionSet set) =>
         commits.AppendAsync(new PendingRecord(this, key, set, maxRecordBytes));
@@ -53,9 +51,10 @@ internal sealed class LogRangeStore(
     internal bool IsAt(ObjectKey key, RecordPlace place) => Keys.Find(key) is { } known ? known.Place == place : Removal.Is(key, place);
 
     /// <summary>Makes a write what reads see. Part of a <see cref="KeyIndex.Change"/>.</summary>
-    internal void Apply(ObjectKey key, RecordPlace place, VersionSet set)
+    internal void Apply(ObjectKey key, RecordPlace place, VersionSet set, ulong fingerprint)
     {
-        if (state.Enter(range, key, place, set, isWrite: true) is null) return;
+        var record = new PlacedKey(IndexedKey.Of(key, place.Digest, set), place) { Fingerprint = fingerprint };
+        if (state.Enter(range, record, isWrite: true) is null) return;
         if (set.IsNothing) cache.Remove(range, key);
         // What nobody has read is not worth the place of another: the system's cache has it, and each value that lives on costs the
         // collector more than a first read.
@@ -110,8 +109,7 @@ internal sealed class LogRangeStore(
         return isSame;
     }
 
-    private RecordPlace? FindHeld(ObjectKey key) =>
-        Keys.TryFind(key, out var found) && found?.Place is { IsDamaged: false } place ? place : null;
+    private PlacedKey? FindHeld(ObjectKey key) => Keys.TryFind(key, out var found) && found is { Place.IsDamaged: false } ? found : null;
 
     private async ValueTask MarkDamagedAsync(ObjectKey key, RecordPlace place, IOException? unreadable)
     {

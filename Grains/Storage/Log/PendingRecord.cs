@@ -8,6 +8,7 @@ internal sealed class PendingRecord : QueuedWrite
     private readonly VersionSet? _set;
     private readonly RecordPlace? _copied;
     private readonly byte[] _buffer;
+    private readonly ulong _fingerprint;
     private RecordPlace? _place;
 
     /// <summary>Takes along what the store itself has to say.</summary>
@@ -18,16 +19,15 @@ internal sealed class PendingRecord : QueuedWrite
     {
         (_range, _key, _set) = (range, key, set);
         MustSync = SyncedWrites.Include(key, set);
-        range.Ballots.NoteWrite(key.Bucket, set);
         (_buffer, Length) = RecordCodec.Set(range.Range, key, set, maxBytes);
         Digest = RecordCodec.DigestOf(_buffer, set);
+        _fingerprint = RecordFingerprint.Of(_buffer.AsSpan(RecordFormat.BodyOf(_buffer)), set);
     }
 
     /// <summary>Takes along a copy of a key's newest record.</summary>
     internal PendingRecord(LogRangeStore range, ObjectKey key, RecordPlace copied, ReadOnlySpan<byte> record)
     {
         (_range, _key, _copied, Length, Digest) = (range, key, copied, record.Length, copied.Digest);
-        range.Ballots.NoteCopy(key.Bucket, copied, record);
         _buffer = RecordBuffers.Rent(Length);
         record.CopyTo(_buffer);
     }
@@ -67,7 +67,7 @@ internal sealed class PendingRecord : QueuedWrite
     {
         if (_range is null || _place is not { } place) return;
         if (_copied is { } copied) _range.Move(_key, copied, place);
-        else _range.Apply(_key, place, _set!);
+        else _range.Apply(_key, place, _set!, _fingerprint);
     }
 
     public override void ReturnBuffer()

@@ -49,11 +49,12 @@ internal sealed class RecoveredLog(ulong? storeId, KeyIndex index)
         segments.Sum(segment => Usage.Of(segment.Number).RemovalBytes) > Math.Max(LeastRemovalBytes, Usage.LiveBytes / 4);
 
     /// <summary>Enters the log's next record, and returns the one that it replaces. Part of a <see cref="KeyIndex.Change"/>.</summary>
-    public PlacedKey? Enter(int range, ObjectKey key, RecordPlace place, VersionSet? set, bool isWrite)
+    public PlacedKey? Enter(int range, PlacedKey record, bool isWrite)
     {
+        var (key, place) = (record.State.Key, record.Place);
         var isRemoval = Removal.Is(key, place);
         if (isRemoval) Usage.AddRemovals(place.Segment, place.Length);
-        var old = Index[range].Set(key, isRemoval ? null : new PlacedKey(IndexedKey.Of(key, place.Digest, set), place), isWrite);
+        var old = Index[range].Set(key, isRemoval ? null : record, isWrite);
         Advance(key, old?.Place, place);
         return old;
     }

@@ -127,7 +127,7 @@ internal sealed class ObservedNodeStore : INodeStore
             return set;
         }
 
-        public bool HoldsLower(ObjectKey key, long ballot) => range.HoldsLower(key, ballot);
+        public ulong FindFingerprint(ObjectKey key) => range.FindFingerprint(key);
 
         public uint? FindDigest(ObjectKey key) => range.FindDigest(key);
 
