@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.IO.Hashing;
 using System.Runtime.InteropServices;
 using Row = System.Collections.Generic.KeyValuePair<byte[], byte[]?>;
 using Rows = System.Collections.Generic.Dictionary<byte[], byte[]?>;
@@ -25,6 +26,9 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
 
     /// <summary>A hit in the old generation moves to the young one. When that is full, the old one is dropped.</summary>
     private Rows _young = new(ByteKeys.Instance), _old = new(ByteKeys.Instance);
+
+    /// <summary>Most kinds of rows are only scanned. Their writes need not look into the cache.</summary>
+    private readonly bool[] _isKindCached = new bool[byte.MaxValue + 1];
     private long _youngBytes, _openBytes, _sealedBytes, _spills;
 
     public long UnwrittenBytes { get { lock (_lock) return _openBytes + _sealedBytes; } }
@@ -68,7 +72,7 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
         lock (_lock)
         {
             _openBytes += BytesOf(key, value) - Replace(RowsOf(_open, TableOf(key)), key, value);
-            if (_young.ContainsKey(key) || _old.ContainsKey(key)) Cache(key, value);
+            if (_isKindCached[key[0]] && (_young.ContainsKey(key) || _old.ContainsKey(key))) Cache(key, value);
         }
     }
 
@@ -155,6 +159,7 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
 
     private void Cache(byte[] key, byte[]? value)
     {
+        _isKindCached[key[0]] = true;
         _youngBytes += BytesOf(key, value) - Replace(_young, key, value);
         if (_youngBytes <= cacheBytes / 2) return;
         _old.Clear();
@@ -189,6 +194,9 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
     private sealed class ByteKeys : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
     {
         public static readonly ByteKeys Instance = new();
+
+        /// <summary>It differs between processes, so that a client cannot choose keys that collide.</summary>
+        private static readonly int Seed = HashCode.Combine(0);
         public static readonly Comparison<Row> Order = static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key);
 
         public bool Equals(byte[]? x, byte[]? y) => x.AsSpan().SequenceEqual(y);
@@ -197,12 +205,7 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
 
         public int GetHashCode(byte[] obj) => GetHashCode((ReadOnlySpan<byte>)obj);
 
-        public int GetHashCode(ReadOnlySpan<byte> alternate)
-        {
-            var hash = new HashCode();
-            hash.AddBytes(alternate);
-            return hash.ToHashCode();
-        }
+        public int GetHashCode(ReadOnlySpan<byte> alternate) => (int)XxHash3.HashToUInt64(alternate, Seed);
 
         public byte[] Create(ReadOnlySpan<byte> alternate) => alternate.ToArray();
     }

@@ -52,6 +52,9 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
 
     public static long DefaultBufferBytes => ProcessMemory.Limit(8 << 20) / MaxBuffers;
 
+    /// <summary>What the filter of one range may take. That is enough for a node with ten million keys or more.</summary>
+    public long FilterBytesOfRange => ProcessMemory.Limit(32 << 20) / _ranges.Count;
+
     public BufferedIndex Rows { get; } = new(engine, MaxBuffers * bufferBytes);
 
     /// <summary>Held for each change, and only by threads that may block.</summary>

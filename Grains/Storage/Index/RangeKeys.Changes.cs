@@ -10,7 +10,7 @@ internal sealed partial class RangeKeys
     public PlacedKey? Set(ObjectKey key, PlacedKey? next, bool isWrite = false)
     {
         var hash = KeyHash.Of(key);
-        var row = Get(KeyRow(hash)).AsSpan();
+        var row = GetKeyRow(hash).AsSpan();
         var old = PlacedKey.Find(row, key, out var bytes);
         if (old is null && next is null) return null;
         if (isWrite && next is { State: { MayEnd: true } state } ending
@@ -20,6 +20,7 @@ internal sealed partial class RangeKeys
         var entries = RowWriter.Value().Bytes(row[..bytes.Start]).Bytes(row[bytes.End..]);
         next?.Write(entries);
         var value = entries.Span.IsEmpty ? null : entries.ToArray();
+        if (old is null) AddToFilter(hash);
         index.Rows.Put(KeyRow(hash).ToArray(), value);
         var (before, after) = (StateOf(old), StateOf(next));
         // A copy by compaction changes the place alone.
@@ -32,6 +33,7 @@ internal sealed partial class RangeKeys
             _unsaved.Add(bucket);
         }
 
+        if (isWrite && old is null) RenewFilterIfDue();
         return old;
     }
 

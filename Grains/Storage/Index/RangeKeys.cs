@@ -62,7 +62,8 @@ internal sealed partial class RangeKeys(KeyIndex index, int range)
     /// <summary>Finds a key at once, also a damaged one. False if that would block.</summary>
     public bool TryFind(ObjectKey key, out PlacedKey? found)
     {
-        var isKnown = TryGet(KeyRow(KeyHash.Of(key)), out var row);
+        var (hash, row) = (KeyHash.Of(key), default(byte[]));
+        var isKnown = IsKnownAbsent(hash) ? index.Damage is null : TryGet(KeyRow(hash), out row);
         found = PlacedKey.Find(row, key, out _);
         return isKnown;
     }
@@ -130,7 +131,7 @@ internal sealed partial class RangeKeys(KeyIndex index, int range)
     });
 
     /// <summary>Finds a key, also a damaged one, on a thread that may block.</summary>
-    public PlacedKey? Find(ObjectKey key) => PlacedKey.Find(Get(KeyRow(KeyHash.Of(key))), key, out _);
+    public PlacedKey? Find(ObjectKey key) => PlacedKey.Find(GetKeyRow(KeyHash.Of(key)), key, out _);
 
     public RowWriter KeyRow(ulong hash) => RowWriter.Key(RowKind.Key, range).Fixed64(hash);
 
@@ -138,6 +139,8 @@ internal sealed partial class RangeKeys(KeyIndex index, int range)
         RowWriter.Key(kind, range).Text(cell.Bucket).Byte(0).Text(CellNames.ValueOf(cell.Key)).Byte(0);
 
     public byte[]? Get(RowWriter key) => index.Rows.TryGet(key.Span, mayBlock: true, out var value) ? value : null;
+
+    private byte[]? GetKeyRow(ulong hash) => IsKnownAbsent(hash) ? null : Get(KeyRow(hash));
 
     private bool TryGet(RowWriter key, out byte[]? value) =>
         index.Rows.TryGet(key.Span, mayBlock: false, out value) && index.Damage is null;
