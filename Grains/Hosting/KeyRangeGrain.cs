@@ -29,7 +29,10 @@ using OrleansKv.Transfer;
 
 namespace OrleansKv.Hosting;
 
-/// <summary>A vnode as a grain. It connects a replica with its observers, and passes each call to the mechanism that serves it.</summary>
+/// <summary>
+/// A vnode as a grain. It connects a replica with its observers, and passes each call to the mechanism that serves it, in the
+/// <see cref="ReplicaTurns"/> of its range.
+/// </summary>
 internal sealed class KeyRangeGrain(
     INodeStore store, CurrentRing ring, HybridLogicalClock clock, TimeProvider time, VersioningOptions options, StoreFailure failure,
     HintTable hints, RangeCompleteness completeness, OwnReplicas replicas, ILogger<KeyRangeGrain> logger)
@@ -57,6 +60,8 @@ internal sealed class KeyRangeGrain(
         if (id.Range >= ring.Snapshot.KeyRanges)
             throw new InvalidOperationException($"The ring has {ring.Snapshot.KeyRanges} key ranges; there is no range {id.Range}.");
         var (range, buckets, peers) = (await store.OpenRangeAsync(id.Range, cancellationToken), Get<BucketLookup>(), Get<Peers>());
+        // All that is made from here on runs in those turns.
+        if (services.GetService<ReplicaTurns>() is { } turns) await turns.Of(id.Range);
         Indexes = new ReplicaIndexes(Get<NodeIndex>(), id.Range, range) { Completeness = completeness };
         var node = new ReplicaNode(store, failure, completeness, ring, clock, time, options, buckets.StateOf, Get<NodeMemory>())
         {
@@ -105,7 +110,7 @@ internal sealed class KeyRangeGrain(
     public ValueTask<WriteStatus> MergeAsync(MergeCommand command) => new(_replica.MergeAsync(command));
 
     /// <inheritdoc/>
-    public ValueTask<ReadReply> ReadAsync(ObjectKey key, long ringVersion) => _replica.Reads.ReadAsync(key, ringVersion);
+    public ValueTask<ReadReply> ReadAsync(ObjectKey key, long ringVersion) => _replica.ReadAsync(key, ringVersion);
 
     /// <inheritdoc/>
     public ValueTask<ReadReply> ReadDigestAsync(ObjectKey key, long ringVersion) => _replica.ReadDigestAsync(key, ringVersion);
@@ -115,72 +120,80 @@ internal sealed class KeyRangeGrain(
         _replica.ReadAsync(key, ringVersion, digest);
 
     /// <inheritdoc/>
-    public ValueTask<TreeReply> GetRootAsync(ExchangeScope scope) => _exchange.GetRootAsync(scope);
+    public ValueTask<TreeReply> GetRootAsync(ExchangeScope scope) => InTurnAsync(() => _exchange.GetRootAsync(scope));
 
     /// <inheritdoc/>
     public ValueTask<TreeReply> CompareAsync(ExchangeScope scope, int level, ImmutableArray<TreeHash> hashes) =>
-        _exchange.CompareAsync(scope, level, hashes);
+        InTurnAsync(() => _exchange.CompareAsync(scope, level, hashes));
 
     /// <inheritdoc/>
     public ValueTask<LeafReply> ListLeavesAsync(ExchangeScope scope, ImmutableArray<int> leaves, int maxKeys) =>
-        _exchange.ListLeavesAsync(scope, leaves, maxKeys);
+        InTurnAsync(() => _exchange.ListLeavesAsync(scope, leaves, maxKeys));
 
     /// <inheritdoc/>
-    public ValueTask<FetchReply> FetchAsync(ImmutableArray<ulong> keys, int maxBytes) => _exchange.FetchAsync(keys, maxBytes, packs: false);
+    public ValueTask<FetchReply> FetchAsync(ImmutableArray<ulong> keys, int maxBytes) =>
+        InTurnAsync(() => _exchange.FetchAsync(keys, maxBytes, packs: false));
 
     ValueTask<FetchReply> IReplicaTransferGrain.FetchPackedAsync(ImmutableArray<ulong> keys, int maxBytes) =>
-        _exchange.FetchAsync(keys, maxBytes, packs: true);
+        InTurnAsync(() => _exchange.FetchAsync(keys, maxBytes, packs: true));
 
-    ValueTask<int> IReplicaTransferGrain.CountKeysAsync() => Indexes.CountAsync();
+    ValueTask<int> IReplicaTransferGrain.CountKeysAsync() => InTurnAsync(Indexes.CountAsync);
 
     ValueTask<RepairReply> IReplicaTransferGrain.RepairPackedAsync(PackedMerges merges) => RepairAsync(PackedRecords.Unpack(merges));
 
     /// <inheritdoc/>
-    public ValueTask<RepairReply> RepairAsync(ImmutableArray<MergeCommand> sets) => _exchange.RepairAsync(sets);
+    public ValueTask<RepairReply> RepairAsync(ImmutableArray<MergeCommand> sets) => InTurnAsync(() => _exchange.RepairAsync(sets));
 
     /// <inheritdoc/>
-    public ValueTask<VerifyReply> VerifyAsync() => _check.VerifyAsync();
+    public ValueTask<VerifyReply> VerifyAsync() => InTurnAsync(_check.VerifyAsync);
 
     ValueTask<ForeignKeysReply> IReplicaTransferGrain.ListForeignPageAsync(
         long ringVersion, int replicas, ImmutableArray<string> away, bool getHints, int firstLeaf, int maxKeys) =>
-        _handOver.ListForeignAsync(ringVersion, replicas, away, getHints, firstLeaf, maxKeys);
+        InTurnAsync(() => _handOver.ListForeignAsync(ringVersion, replicas, away, getHints, firstLeaf, maxKeys));
 
     /// <inheritdoc/>
-    public ValueTask<int> DropAsync(long ringVersion, ImmutableArray<KeyDigest> keys) => _handOver.DropAsync(ringVersion, keys);
+    public ValueTask<int> DropAsync(long ringVersion, ImmutableArray<KeyDigest> keys) =>
+        InTurnAsync(() => _handOver.DropAsync(ringVersion, keys));
 
     ValueTask<HeldRecords> IReplicaBackupGrain.ReadHashesAsync(long ringVersion, ulong first, ulong last, string? bucket) =>
-        _backup.ReadAsync(ringVersion, first, last, bucket);
+        InTurnAsync(() => _backup.ReadAsync(ringVersion, first, last, bucket));
 
     ValueTask<HeldRecords> IReplicaBackupGrain.ReadChangedAsync(long ringVersion, ImmutableArray<ObjectKey> keys, ulong last, Guid? cut) =>
-        _backup.ReadChangedAsync(ringVersion, keys, last, cut);
+        InTurnAsync(() => _backup.ReadChangedAsync(ringVersion, keys, last, cut));
 
     ValueTask<PageReply> IReapPageGrain.ConfirmAsync(long ringVersion, ImmutableArray<KeyDigest> keys) =>
-        _reaping.ConfirmAsync(ringVersion, keys);
+        InTurnAsync(() => _reaping.ConfirmAsync(ringVersion, keys));
 
-    ValueTask<ImmutableArray<ulong>> IReapPageGrain.RemoveAsync(PageRemoval removal) => _reaping.RemoveAsync(removal);
+    ValueTask<ImmutableArray<ulong>> IReapPageGrain.RemoveAsync(PageRemoval removal) => InTurnAsync(() => _reaping.RemoveAsync(removal));
 
     ValueTask<RecallReply> IReapPageGrain.RecallAsync(long ringVersion, ReapHorizon horizon, ImmutableArray<KeyDigest> keys)
     {
         _marks?.Hear(horizon);
-        return _reapedVersions.RecallAsync(ringVersion, keys);
+        return InTurnAsync(() => _reapedVersions.RecallAsync(ringVersion, keys));
     }
 
     /// <inheritdoc/>
-    public ValueTask<HeldNames> ListKeysAsync(HeldNamesRequest request) => _listing.ListAsync(request, withCells: false);
+    public ValueTask<HeldNames> ListKeysAsync(HeldNamesRequest request) => InTurnAsync(() => _listing.ListAsync(request, withCells: false));
 
     /// <inheritdoc/>
-    public ValueTask<HeldNames> ListCellsAsync(HeldNamesRequest request) => _listing.ListAsync(request, withCells: true);
+    public ValueTask<HeldNames> ListCellsAsync(HeldNamesRequest request) => InTurnAsync(() => _listing.ListAsync(request, withCells: true));
 
     /// <inheritdoc/>
     public ValueTask<FetchReply> ReadKeysAsync(string bucket, ImmutableArray<string> keys, bool withValues, int maxBytes) =>
-        _replica.Reads.ReadAllAsync(keys.Length, i => new ObjectKey(bucket, keys[i]), withValues, maxBytes, atOnce: 8);
+        InTurnAsync(() => _replica.Reads.ReadAllAsync(keys.Length, i => new ObjectKey(bucket, keys[i]), withValues, maxBytes, atOnce: 8));
 
     /// <inheritdoc/>
     public async ValueTask<ImmutableArray<string>> ListBucketsAsync() =>
         [.. (await Indexes.GetKeysAsync()).Buckets.Select(static bucket => bucket.Name)];
 
     /// <inheritdoc/>
-    public async ValueTask<bool> HasKeysAsync(string bucket) =>
+    public ValueTask<bool> HasKeysAsync(string bucket) => InTurnAsync(async () =>
         _replica.InFlight.Any(key => CellNames.OwnerOf(key.Bucket) == bucket)
-        || ((await Indexes.GetKeysAsync()) is var keys && (keys.Holds(bucket) || keys.Holds(CellNames.BucketOf(bucket))));
+        || ((await Indexes.GetKeysAsync()) is var keys && (keys.Holds(bucket) || keys.Holds(CellNames.BucketOf(bucket)))));
+
+    private async ValueTask<T> InTurnAsync<T>(Func<ValueTask<T>> call)
+    {
+        await _replica.Turns;
+        return await call();
+    }
 }

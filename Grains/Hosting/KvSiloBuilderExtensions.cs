@@ -170,7 +170,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(static provider => HandoffMetrics.HintTables.Add(NodeOf(provider), HintTable.OfNode(provider)));
         services.TryAddSingleton<IHeap, ProcessHeap>();
         services.AddMeasured(ReplicaMetrics.Memories);
-        services.AddSingleton<OwnReplicas>();
+        services.AddSingleton<OwnReplicas>().AddSingleton<ReplicaTurns>();
         services.AddSingleton<RangeCompleteness>();
         services.AddSingleton<CatalogDoubt>().AddSingleton<BucketsInUse>().AddSingleton<IWitness, Witness>();
         services.AddSingleton(new CurrentRing(new RingSnapshot(1, new HashRing(options.Members, options.Ring))));

@@ -1,5 +1,5 @@
 // A replica is one key range on one node, which Dynamo calls a virtual node. It mints versions, merges those of other replicas, and stores
-// the records of consensus. It runs in the turns of the grain that creates it.
+// the records of consensus. It runs in the turns in which it is created, which other replicas may share.
 //
 // Invariants:
 // 1. Every change of a key passes through CommitAsync. It reports the change to the change feed and to the backup history, and tells the

@@ -19,6 +19,9 @@ internal sealed class SharedTurns : SynchronizationContext
         return begin.Unwrap();
     }
 
+    /// <inheritdoc cref="Turns.GetAwaiter"/>
+    public Turns.Awaiter GetAwaiter() => new(_scheduler, this);
+
     public override void Post(SendOrPostCallback d, object? state)
     {
         lock (_lock)

@@ -75,7 +75,8 @@ public sealed class PackedBatchTests
         if (mayBeNull && random.Next(5) == 0) return null;
         type = Nullable.GetUnderlyingType(type) ?? type;
         var number = random.NextInt64(long.MinValue, long.MaxValue) >> random.Next(64);
-        // The pinned bytes are those of the last release, which lacks the later kinds of answer, action and status.
+        // The pinned bytes are those of the last release, which lacks the later kinds of step, answer, action and status.
+        if (type == typeof(ConsensusStep)) return (ConsensusStep)random.Next((int)ConsensusStep.Learn);
         if (type == typeof(AnswerKind)) return (AnswerKind)random.Next((int)AnswerKind.Lost);
         if (type == typeof(RegisterAction)) return (RegisterAction)random.Next((int)RegisterAction.Evict);
         if (type == typeof(WriteStatus)) return (WriteStatus)random.Next((int)WriteStatus.KeyReused);
@@ -102,8 +103,8 @@ public sealed class PackedBatchTests
         return made;
     }
 
-    private static bool IsNew(FieldInfo field) =>
-        field.FieldType == typeof(WriteId) || field.Name is "_receipts" or "<Parted>k__BackingField" or "<IsTransaction>k__BackingField";
+    private static bool IsNew(FieldInfo field) => field.FieldType == typeof(WriteId)
+        || field.Name is "_receipts" or "<Parted>k__BackingField" or "<IsTransaction>k__BackingField" or "<Replaces>k__BackingField";
 
     private static bool IsRequired(FieldInfo field) => new NullabilityInfoContext().Create(field).ReadState == NullabilityState.NotNull;
 

@@ -38,6 +38,25 @@ public sealed class SharedTurnsTests
         Assert.Equal(("first", true, null), (first.Finished(), failed.IsFaulted, last.Finished()));
     }
 
+    [Fact]
+    public void Callers_of_turns_that_were_made_in_shared_ones_join_those_in_order()
+    {
+        var (made, order) = (_turns.RunAsync(static () => Task.FromResult(new Turns())), new List<int>());
+        _grain.RunAll();
+        _ = NoteAsync(0);
+        new Task(() => _ = NoteAsync(1)).RunSynchronously(_grain);
+        _ = NoteAsync(2);
+
+        Assert.Equal(1, _grain.RunAll());
+        Assert.Equal([0, 1, 2], order);
+
+        async Task NoteAsync(int caller)
+        {
+            await made.Finished();
+            order.Add(caller);
+        }
+    }
+
     private sealed class CountingScheduler : TaskScheduler
     {
         private readonly Queue<Task> _waiting = new();

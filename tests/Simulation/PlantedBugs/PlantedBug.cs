@@ -268,9 +268,6 @@ internal static partial class PlantedBug
     /// <summary>What an exchange brings replaces a higher ballot.</summary>
     public const string RepairIgnoresBallots = "repair-ignores-ballots";
 
-    /// <summary>A replica replaces a record unread, although its ballot may be higher.</summary>
-    public const string CeilingIgnored = "ceiling-ignored";
-
     /// <summary>A record from a backup replaces a higher ballot.</summary>
     public const string RestoreIgnoresBallots = "restore-ignores-ballots";
 

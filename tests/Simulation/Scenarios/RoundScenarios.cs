@@ -10,9 +10,10 @@ namespace OrleansKv.Simulation.Scenarios;
 internal static class RoundScenarios
 {
     /// <summary>Stricter than linearizability, by which a write with an unknown outcome may take effect at any later time.</summary>
+    /// <remarks>C has missed the delete, so that a read goes to the proposer. A quorum read fences nothing.</remarks>
     public static async Task FenceAsync(Stage stage, KeyCall probe)
     {
-        await HalfAcceptAsync(stage);
+        await HalfAcceptAsync(stage, missesDelete: stage.C);
         await stage.DoAsync(stage.B, probe);
         stage.Isolate(stage.C);
         await stage.PassAsync(3);
@@ -130,10 +131,11 @@ internal static class RoundScenarios
     }
 
     /// <summary>Leaves A cut off, with a write that only it has accepted. The others hold a tombstone.</summary>
-    private static async Task HalfAcceptAsync(Stage stage)
+    private static async Task HalfAcceptAsync(Stage stage, params SimulatedNode[] missesDelete)
     {
         await stage.PauseRepairAsync();
         await stage.DoAsync(stage.A, Put("first"));
+        stage.Isolate(missesDelete);
         await stage.DoAsync(stage.A, new KeyCall(CallKind.Delete));
         stage.Isolate(stage.A);
         await stage.TryAsync(stage.A, Put("half"));

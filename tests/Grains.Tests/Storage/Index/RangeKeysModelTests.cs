@@ -181,6 +181,9 @@ public sealed class RangeKeysModelTests
         var state = IndexedKey.Of(key, RecordDigest.Of((uint)random.Next(), random.Next(3) > 0), null);
         if (state.MayEnd)
             state = state with { Traits = Pick(random, IndexedKey.EndQueues), EndTicks = NextTime(random), CellEnd = NextTime(random) };
-        return new PlacedKey(state, new RecordPlace(random.Next(1, 4), random.Next(), random.Next(1, 1_000), state.Digest));
+        return new PlacedKey(state, new RecordPlace(random.Next(1, 4), random.Next(), random.Next(1, 1_000), state.Digest))
+        {
+            Fingerprint = random.Next(2) == 0 ? RecordFingerprint.Unknown : (ulong)random.NextInt64(),
+        };
     }
 }

@@ -1,0 +1,80 @@
+using OrleansKv.Coordination.Consensus;
+using OrleansKv.Simulation.Workloads;
+using OrleansKv.Simulation.World;
+using static OrleansKv.Simulation.Scenarios.Stage;
+
+namespace OrleansKv.Simulation.Scenarios;
+
+/// <summary>Traps of the paths that skip a read or a round.</summary>
+internal static class FastPathScenarios
+{
+    private const string Bucket = "plain";
+
+    private static readonly BucketProperties Plain =
+        new(3, QuorumSize.Quorum, QuorumSize.Quorum, ConflictPolicy.Siblings, Consistency.Eventual);
+
+    public static ImmutableArray<DirectedScenario> All { get; } =
+    [
+        new("copied-vote", CopiedVoteAsync, PlantedBug.CopyCountsAsVote),
+        new("racing-minters", RacingMintersAsync, PlantedBug.OtherRecordReplaced)
+        {
+            Adjust = static plan => plan with { Buckets = plan.Buckets.Add(Bucket, Plain) },
+        },
+    ];
+
+    /// <summary>
+    /// Only A has accepted a write. B wins a term with C, misses that write, and fails after its own accept. Repair then copies the write to
+    /// C. So a majority holds it, but B's record will replace it. B's steps are delivered by hand, because it must fail between two of them.
+    /// </summary>
+    private static async Task CopiedVoteAsync(Stage stage)
+    {
+        await stage.PauseRepairAsync();
+        await stage.DoAsync(stage.A, Put("first"));
+        var first = RegisterRecords.ProposalOf(LastStored())!;
+        stage.Isolate(stage.A);
+        await stage.TryAsync(stage.A, Put("half"));
+        var (half, version) = (LastStored(), stage.World.Ring.VersionOf(stage.Range));
+
+        var term = CasPaxos.TermAfter(RegisterRecords.BallotOf(half), default);
+        var prepare = new ConsensusRequest(ConsensusStep.Prepare, stage.Range, version, 3, Key, term);
+        await StepAsync(stage.B, prepare);
+        await StepAsync(stage.C, prepare);
+        await StepAsync(stage.B, prepare with { Step = ConsensusStep.Accept, Ballot = term + 1, Proposal = first with { Ballot = term + 1 } });
+        var replica = stage.C.Replica(stage.Range).AsReference<IReplicaExchangeGrain>();
+        var root = await stage.C.Process!.Run(() => replica.GetRootAsync(new ExchangeScope(version, 3)).AsTask());
+        var copy = new MergeCommand(Key, half, ConflictPolicy.LastWriteWins, version) { RepairTicket = root.RepairTicket };
+        await stage.C.Process.Run(() => replica.RepairAsync([copy]).AsTask());
+
+        stage.Isolate(stage.B);
+        await stage.PassAsync(8);
+        var seen = (await stage.DoAsync(stage.C, Read)).Value;
+        stage.Isolate(stage.A);
+        await stage.PassAsync(8);
+        stage.Expect(seen == "half", "the read found no majority that holds the write");
+        stage.Expect((await stage.DoAsync(stage.B, Read)).Value == seen, "a value vanished after a read had seen it");
+
+        VersionSet LastStored() => stage.World.History.Stored.Last(static stored => stored.Key == Key).Set;
+
+        async Task StepAsync(SimulatedNode node, ConsensusRequest step)
+        {
+            var reply = await node.Process!.Run(() => node.Service<ConsensusCalls>().CallAsync(node.Name, step, TimeSpan.FromSeconds(1)));
+            stage.Expect(reply.Status == ConsensusStatus.Ok, $"{node.Name} refused the {step.Step}: {reply.Status}");
+        }
+    }
+
+    /// <summary>Clients overwrite the same keys at once, through different minters. So each replica meets sets that lack what it holds.</summary>
+    private static async Task RacingMintersAsync(Stage stage)
+    {
+        await stage.PauseRepairAsync();
+        SimulatedClient[] clients = [.. Enumerable.Range(1, 3).Select(i => new SimulatedClient(stage.World, SimulatedClient.NameOf(i)))];
+        foreach (var key in Enumerable.Range(0, 16).Select(static i => new ObjectKey(Bucket, $"k{i}")))
+        {
+            await clients[0].PutAsync(key);
+            await stage.PassAsync(0.1);
+            await Task.WhenAll(clients.Select(client => client.PutAsync(key)));
+            await stage.PassAsync(0.1);
+            var held = stage.World.History.Stored.Where(stored => stored.Key == key).GroupBy(static stored => stored.Node);
+            stage.Expect(held.All(static writes => writes.Last().Set.Siblings.Length == 4), "a replica lacks a version that nobody replaced");
+        }
+    }
+}
