@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using OrleansKv.Coordination;
@@ -66,7 +67,7 @@ internal static class BulkReader
         }
 
         if (key is null || value is null) throw Bad(index, "It needs a key and a value.");
-        return new BulkPut(key, [.. value], type is "" ? null : type, context, ifAbsent, ttl, id);
+        return new BulkPut(key, ImmutableCollectionsMarshal.AsImmutableArray(value), type is "" ? null : type, context, ifAbsent, ttl, id);
     }
 
     private static TimeSpan TtlOf(string text, int index) => text == "none" ? TimeSpan.Zero

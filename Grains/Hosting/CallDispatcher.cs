@@ -32,11 +32,12 @@ internal sealed class CallDispatcher(
         try
         {
             // A write's replies then leave in the replica's turns, and need none of the link's grain.
-            if (WriterOf(call) is { } replica) await replica.Turns;
+            var writer = WriterOf(call);
+            if (writer is not null) await writer.Turns;
             link.Post(id, call switch
             {
                 ReadCall read => new ReadDone(await peers.Own(read.Range).ReadAsync(read.Key, read.RingVersion, read.Digest)),
-                StoreCall(var range, var merge) => new MergeDone(await peers.Own(range).MergeAsync(merge)),
+                StoreCall(var range, var merge) => new MergeDone(await (writer?.MergeAsync(merge) ?? peers.Own(range).MergeAsync(merge))),
                 MintCall mint => await MintAsync(link, id, mint),
                 BulkCall bulk => await new BulkReplicas(peers).ServeAsync(bulk),
                 ScanCall keys => await scan.ServeAsync(keys),

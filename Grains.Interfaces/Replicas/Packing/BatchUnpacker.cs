@@ -12,6 +12,9 @@ namespace OrleansKv.Replicas;
 /// <summary>Reads what <see cref="BatchPacker"/> wrote. It relies on C# evaluating arguments and initializers from left to right.</summary>
 internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer serializer)
 {
+    /// <summary>The latest names of buckets, nodes and media types. Most messages of a batch have the same ones.</summary>
+    private readonly string?[] _names = new string?[8];
+    private int _namesRead;
     private int _at;
 
     public static FormatException Damaged() => new("A batch of calls arrived damaged.");
@@ -159,7 +162,7 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
     private CausalContext? Context() =>
         Flag() ? new(List(static source => source.Entry()), List(static source => source.Dot()), new(Number())) : null;
 
-    private ValueContent? Content() => Flag() ? new(Value(), Text(), (uint)Number(), Flag(), NumberOrNull()) : null;
+    private ValueContent? Content() => Flag() ? new(Value(), Name(), (uint)Number(), Flag(), NumberOrNull()) : null;
 
     private CallBatch? EncodedSet(out ulong replaces) => FlagWithFingerprint(out replaces) ? new(Value()) : null;
 
@@ -172,13 +175,13 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
 
     private BulkKey BulkKey() => new(Text(), Int(), Number());
 
-    private ObjectKey Key() => new(Text(), Text());
+    private ObjectKey Key() => new(Name(), Text());
 
     private VectorEntry Entry() => new(Actor(), (ulong)Number(), Number());
 
     private Dot Dot() => new(Actor(), (ulong)Number());
 
-    private Actor Actor() => new(Text(), (ulong)Number());
+    private Actor Actor() => new(Name(), (ulong)Number());
 
     private DateTimeOffset Time() => new(Number(), TimeSpan.Zero);
 
@@ -227,6 +230,17 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
     /// <summary>Null where null was written.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private string Text() => Length() is { } length ? Encoding.UTF8.GetString(Take(length)) : null!;
+
+    /// <summary>The same for a text that comes often.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private string Name()
+    {
+        if (Length() is not { } length) return null!;
+        var text = Take(length);
+        foreach (var name in _names)
+            if (name?.Length == length && Ascii.Equals(text, name)) return name;
+        return _names[_namesRead++ % _names.Length] = Encoding.UTF8.GetString(text);
+    }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private byte[]? Bytes() => Length() is { } length ? Take(length).ToArray() : null;

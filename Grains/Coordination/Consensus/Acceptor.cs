@@ -97,7 +97,8 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
     {
         if (!_buckets.TryGetValue(request.Key.Bucket, out var state) || !state.IsLoaded || Abstain(request) is not null) return null;
         // The index has the ballot. Only the value, and its time where a deletion may cover it, take the record.
-        if (request.Known == long.MaxValue && node.Deletions.CutoffOf(request.Key) == 0 && Replica.Reads.FindBallot(request.Key) is { } ballot)
+        var needsRecord = request.Known < long.MaxValue || node.Deletions.CutoffOf(request.Key) > 0;
+        if (!needsRecord && Replica.Reads.FindBallot(request.Key) is { } ballot)
             return MayTell(request) && state.IsVote(ballot) ? new(ConsensusStatus.Ok, ballot) : ConsensusReply.NoVote;
         return Replica.Reads.TryRead(request.Key, request.RingVersion) is { } read ? VoteOf(request, state, read, isSent) : null;
     }

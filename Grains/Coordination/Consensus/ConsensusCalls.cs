@@ -62,8 +62,12 @@ internal sealed class ConsensusCalls(Peers peers, NodeLinks links, ILogger<Conse
         ConsensusReply reply;
         try
         {
-            await peers.OpenOwnAsync(request.Range);
-            var range = _ranges[request.Range];
+            if (!_ranges.TryGetValue(request.Range, out var range))
+            {
+                await peers.OpenOwnAsync(request.Range);
+                range = _ranges[request.Range];
+            }
+
             await range.Turns;
             // A proposer that was away may not know that the bucket has become a read-only copy.
             var isBehind = request.Step == ConsensusStep.Accept

@@ -72,8 +72,8 @@ internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers 
     /// <summary>A replica that is slower than usual is not waited for. The proposer asks all, and takes the fastest.</summary>
     private void Ask(ReplicaReference home, ConsensusRequest request, Round round, DateTimeOffset deadline)
     {
-        var (patience, most) = (Waits.Patience(peers, home, isLarge: false) ?? peers.Options.HedgeAfterAtLeast, Waits.Half(peers, deadline));
-        var began = peers.Time.GetTimestamp();
+        var patience = Waits.Patience(peers, home, isLarge: false) ?? peers.Options.HedgeAfterAtLeast;
+        var (most, began) = (Waits.Half(peers, deadline), peers.Time.GetTimestamp());
         links.Call(home.Node, request, patience < most ? patience : most, message =>
         {
             var (took, reply) = (peers.Time.GetElapsedTime(began), ConsensusCalls.ReplyOf(message));

@@ -30,7 +30,8 @@ internal sealed partial class RangeKeys
             var bucket = BucketOf(key.Bucket);
             AddToLeaf(bucket.Replicas, LeafOf(hash), unchecked(Tally(bucket, hash, next, 1) - Tally(bucket, hash, old, -1)));
             if (newValues != 0) bucket.Totals = bucket.Totals with { Values = bucket.Totals.Values + newValues };
-            _unsaved.Add(bucket);
+            if (!bucket.IsUnsaved) _unsaved.Add(bucket);
+            bucket.IsUnsaved = true;
         }
 
         if (isWrite && old is null) RenewFilterIfDue();
@@ -65,7 +66,11 @@ internal sealed partial class RangeKeys
     public void SaveTotals()
     {
         foreach (var bucket in _unsaved)
+        {
             index.Rows.Put(RowWriter.Key(RowKind.Bucket, range).Text(bucket.Name).ToArray(), bucket.Totals.ToRow());
+            bucket.IsUnsaved = false;
+        }
+
         _unsaved.Clear();
     }
 

@@ -9,41 +9,42 @@ namespace OrleansKv.Storage.Index;
 /// <summary>The filter that spares the engine the lookups of absent keys.</summary>
 internal sealed partial class RangeKeys
 {
-    /// <summary>A range gets its first filter when it has grown by so many keys, and a quarter of its size. That pays for the scan.</summary>
+    /// <summary>A range gets its first filter when so many of its keys, and a fifth of all, are new. That pays for the scan.</summary>
     private const int KeysBeforeFilter = 16;
 
     private const int LeastFilterCapacity = 1_024;
 
-    private volatile KeyFilter? _filter;
-    private KeyFilter? _nextFilter;
+    private volatile ulong[]? _filter;
+    private ulong[]? _nextFilter;
 
     /// <summary>The keys that were added since the last scan, and how many of them the filter has room for.</summary>
     private long _newKeys, _room;
     private bool _isFilling;
 
-    private bool IsKnownAbsent(ulong hash) => _filter?.MayContain(hash) == false;
+    private bool IsKnownAbsent(ulong hash) => _filter is { } filter && !KeyFilter.MayContain(filter, hash);
 
     private void AddToFilter(ulong hash)
     {
-        _filter?.Add(hash);
-        _nextFilter?.Add(hash);
+        if (_filter is { } filter) KeyFilter.Add(filter, hash);
+        if (_nextFilter is { } next) KeyFilter.Add(next, hash);
     }
 
-    /// <summary>A filter cannot forget a key or grow. So it is replaced when its room is used up, also by keys that are gone again.</summary>
+    /// <summary>A filter cannot forget a key or grow. So it is replaced when its room is used up, also by keys that have gone.</summary>
     private void RenewFilterIfDue()
     {
         if (++_newKeys <= Math.Max(_room, KeysBeforeFilter + (Count / 5)) || _isFilling) return;
         var capacity = Math.Max(LeastFilterCapacity, 2 * Count);
-        (_newKeys, _room, _isFilling) = (0, capacity - Count, KeyFilter.BytesFor(capacity) <= index.FilterBytesOfRange);
-        if (_isFilling) _ = FillFilterAsync(capacity);
+        var words = KeyFilter.WordsFor(capacity);
+        (_newKeys, _room, _isFilling) = (0, capacity - Count, words * sizeof(ulong) <= index.FilterBytesOfRange);
+        if (_isFilling) _ = FillFilterAsync(words);
         else _filter = null;
     }
 
-    private async Task FillFilterAsync(long capacity)
+    private async Task FillFilterAsync(long words)
     {
         try
         {
-            await index.RunLongAsync(() => FillFilter(capacity));
+            await index.RunLongAsync(() => FillFilter(new ulong[words]));
         }
         catch (Exception exception) when (exception is IOException or ObjectDisposedException)
         {
@@ -55,13 +56,12 @@ internal sealed partial class RangeKeys
         }
     }
 
-    private KeyFilter FillFilter(long capacity)
+    private ulong[] FillFilter(ulong[] filter)
     {
-        var filter = new KeyFilter(capacity);
         IRowCursor cursor;
         lock (index.Writer) (cursor, _nextFilter) = (new RangeScan(this).SeekHashes(0, ulong.MaxValue), filter);
         using (cursor)
-            while (cursor.MoveNext()) filter.Add(new RowReader(cursor.Key[RowWriter.TableBytes..]).Fixed64());
+            while (cursor.MoveNext()) KeyFilter.Add(filter, new RowReader(cursor.Key[RowWriter.TableBytes..]).Fixed64());
         lock (index.Writer) (_filter, _nextFilter) = (filter, null);
         return filter;
     }

@@ -13,10 +13,11 @@ internal sealed partial class RangeKeys(KeyIndex index, int range)
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Bucket> _buckets = new(StringComparer.Ordinal);
-    private readonly HashSet<Bucket> _unsaved = [];
+    private readonly List<Bucket> _unsaved = [];
 
     /// <summary>The sum of each leaf over the buckets with exactly so many home replicas.</summary>
     private readonly ulong[]?[] _leaves = new ulong[BucketRules.MaxN + 1][];
+    private Bucket? _lastBucket;
     private long _count;
     private long _intents;
 
@@ -195,7 +196,9 @@ internal sealed partial class RangeKeys(KeyIndex index, int range)
         sum = unchecked(sum + term);
     }
 
-    private Bucket BucketOf(string name) => CollectionsMarshal.GetValueRefOrAddDefault(_buckets, name, out _) ??= new Bucket(name);
+    private Bucket BucketOf(string name) => _lastBucket?.Name == name
+        ? _lastBucket
+        : _lastBucket = CollectionsMarshal.GetValueRefOrAddDefault(_buckets, name, out _) ??= new Bucket(name);
 
     private sealed class Bucket(string name)
     {
@@ -206,5 +209,7 @@ internal sealed partial class RangeKeys(KeyIndex index, int range)
         public int Replicas { get; set; }
 
         public bool IsCounted { get; set; }
+
+        public bool IsUnsaved { get; set; }
     }
 }

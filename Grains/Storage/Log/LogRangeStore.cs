@@ -10,7 +10,8 @@ internal sealed class LogRangeStore(
 {
     public int Range => range;
 
-    public RangeKeys Keys => state.Index[range];
+    /// <summary>Looked up again after a rebuild has replaced the index.</summary>
+    public RangeKeys Keys => field is { } keys && keys.Index == state.Index ? keys : field = state.Index[range];
 
     public IDotCounter Counter { get; } = new LogDotCounter(epochs);
 

@@ -47,7 +47,8 @@ public sealed partial class LinearizableKeyTests
         var (held, term) = (RegisterRecords.ProposalOf(await cluster.HeldAsync(node, key))!, CasPaxos.TermAfter(first, default));
         var learn = new ConsensusRequest(ConsensusStep.Learn, LinearizableCluster.RangeOf(key), 1, 3, key);
 
-        Assert.Equal(ConsensusStatus.Ok, (await cluster.SendAsync(node, learn with { Step = ConsensusStep.Prepare, Ballot = term })).Status);
+        var promised = await cluster.SendAsync(node, learn with { Step = ConsensusStep.Prepare, Ballot = term });
+        Assert.Equal(ConsensusStatus.Ok, promised.Status);
         Assert.Equal((ConsensusStatus.Ok, first), await LearnAsync());
         await CopyAsync(first + 1);
         Assert.Equal((ConsensusStatus.NoVote, 0), await LearnAsync());

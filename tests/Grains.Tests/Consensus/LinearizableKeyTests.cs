@@ -1,3 +1,4 @@
+using System.Text;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
@@ -112,7 +113,7 @@ public sealed partial class LinearizableKeyTests(LinearizableCluster cluster) : 
         cluster.StoreOf(homes[1]).BeforeRead = read => Task.FromResult(read == missing ? Interlocked.Increment(ref queries) : 0);
 
         await Eventually.TrueAsync(
-            async () => await _kv.ValuesAsync(missing) is [] && Interlocked.Exchange(ref queries, 0) == 0, "a read needs no query");
+            async () => await ReadAtProposerAsync(missing) is [] && Interlocked.Exchange(ref queries, 0) == 0, "a read needs no query");
 
         cluster.Refuses = null;
         if (reapsAfterScan) await ReapAsync(homes[0], key);
@@ -125,7 +126,7 @@ public sealed partial class LinearizableKeyTests(LinearizableCluster cluster) : 
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    public async Task A_read_or_a_failed_condition_fences_a_half_accepted_write(bool exists, bool byCondition)
+    public async Task A_read_at_a_proposer_or_a_failed_condition_fences_a_half_accepted_write(bool exists, bool byCondition)
     {
         var (key, homes) = await cluster.NewKeyAsync();
         string[] before = exists ? ["old"] : [];
@@ -136,9 +137,10 @@ public sealed partial class LinearizableKeyTests(LinearizableCluster cluster) : 
         {
             if (byCondition)
                 Assert.Equal(KvErrorCode.PreconditionFailed, (await _kv.DeleteAsync(key, null, new(false, ["1"]))).Error?.Code);
-            else Assert.Equal(before, await _kv.ValuesAsync(key));
+            else Assert.Equal(before, await ReadAtProposerAsync(key));
         });
 
+        Assert.Equal(before, await ReadAtProposerAsync(key));
         Assert.Equal(before, await _kv.ValuesAsync(key));
     }
 
@@ -148,7 +150,7 @@ public sealed partial class LinearizableKeyTests(LinearizableCluster cluster) : 
         var (key, homes) = await cluster.NewKeyAsync();
         await AcceptHalfAsync(key, homes[0]);
 
-        Assert.Equal(["half"], await _kv.ValuesAsync(key));
+        Assert.Equal(["half"], await ReadAtProposerAsync(key));
         await WithoutVoteAsync(homes[0], async () => Assert.Equal(["half"], await _kv.ValuesAsync(key)));
     }
 
@@ -212,6 +214,15 @@ public sealed partial class LinearizableKeyTests(LinearizableCluster cluster) : 
         cluster.Refuses = (node, written) => node != proposer && written == key;
         Assert.Equal(ConsensusStatus.StoreFailed, (await cluster.ProposeAsync(proposer, key, PutHalf)).Status);
         cluster.Refuses = null;
+    }
+
+    /// <summary>As a client's read does where the replicas that it asks differ.</summary>
+    private async Task<string[]> ReadAtProposerAsync(ObjectKey key)
+    {
+        var deadline = _kv.Service<TimeProvider>().GetUtcNow().AddSeconds(30);
+        var (error, answer, _) = await _kv.Service<Registers>().RunAsync(key, 3, RegisterOperation.Read, deadline);
+        Assert.Null(error);
+        return answer!.Content is { } content ? [Encoding.UTF8.GetString(content.Value.AsSpan())] : [];
     }
 
     /// <summary>Meanwhile the node neither proposes nor accepts: its store takes nothing, and cannot be read.</summary>

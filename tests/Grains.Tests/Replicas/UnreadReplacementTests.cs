@@ -1,9 +1,9 @@
-using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
 using OrleansKv.Primitives.Versioning;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
+using TestReplica = OrleansKv.AntiEntropy.TestReplica;
 
 namespace OrleansKv.Replicas;
 
@@ -28,13 +28,14 @@ public sealed class UnreadReplacementTests : IAsyncLifetime
         var (minter, copy) = (await OpenAsync("minter"), await OpenAsync("copy", disk));
         await MergeAsync(copy, await MintAsync(minter));
 
-        var reads = disk.Reads;
+        var reads = 0;
+        disk.Before = (operation, file) => reads += operation == "read" && file != "index" ? 1 : 0;
         await MergeAsync(copy, await MintAsync(minter));
-        Assert.Equal(reads, disk.Reads);
+        Assert.Equal(0, reads);
 
         await MintAsync(minter);
         await MergeAsync(copy, await MintAsync(minter));
-        Assert.NotEqual(reads, disk.Reads);
+        Assert.Equal(1, reads);
         Assert.Equal(await minter.ContentsAsync(), await copy.ContentsAsync());
     }
 
@@ -46,7 +47,7 @@ public sealed class UnreadReplacementTests : IAsyncLifetime
         Assert.Equal(RecordFingerprint.Unknown, (await MintAsync(minter)).Replaces);
     }
 
-    /// <summary>Minters race, and messages are lost, late and repeated. One copy is told what each write replaces, its twin is not.</summary>
+    /// <summary>Minters race, and messages are lost, late and repeated. Only one of two copies is told what each write replaces.</summary>
     [Theory]
     [InlineData(ConflictPolicy.Siblings, 1)]
     [InlineData(ConflictPolicy.Siblings, 2)]
@@ -69,7 +70,8 @@ public sealed class UnreadReplacementTests : IAsyncLifetime
             };
             var id = random.Next(3) == 0 ? new WriteId((ulong)random.Next(40), 1) : null;
             replies.Add(await MintAsync(minter, content, context, conflict, id));
-            foreach (var other in minters.Where(each => each != minter && random.Next(5) > 0)) await MergeAsync(other, replies[^1], conflict);
+            foreach (var other in minters.Where(each => each != minter && random.Next(5) > 0))
+                await MergeAsync(other, replies[^1], conflict);
 
             var arriving = random.Next(5) == 0 ? replies[random.Next(replies.Count)] : replies[^1];
             if (arriving.Replaces != RecordFingerprint.Unknown && arriving.Replaces == told.Store.FindFingerprint(Key)) unread++;
@@ -81,11 +83,11 @@ public sealed class UnreadReplacementTests : IAsyncLifetime
     }
 
     private static async Task<WriteReply> MintAsync(
-        TestReplica minter, ValueContent? content = null, CausalContext? context = null, ConflictPolicy conflict = ConflictPolicy.LastWriteWins,
-        WriteId? id = null)
+        TestReplica minter, ValueContent? content = null, CausalContext? context = null,
+        ConflictPolicy conflict = ConflictPolicy.LastWriteWins, WriteId? id = null)
     {
-        var command = new WriteCommand(
-            Key, content ?? ValueChecksum.Create([1], null), context ?? CausalContext.Empty, conflict, null, null, 1, DateTimeOffset.MaxValue);
+        content ??= ValueChecksum.Create([1], null);
+        var command = new WriteCommand(Key, content, context ?? CausalContext.Empty, conflict, null, null, 1, DateTimeOffset.MaxValue);
         var reply = await minter.Grain.WriteAsync(command with { WriteId = id });
         Assert.Equal(WriteStatus.Stored, reply.Status);
         return reply;
@@ -99,7 +101,7 @@ public sealed class UnreadReplacementTests : IAsyncLifetime
     {
         _stores.Add(await LogStores.OpenAsync(disk ?? new FakeDirectory(), LogStores.Small with { SegmentBytes = 1 << 20 }, node));
         var replica = new TestReplica(node, _stores[^1], options: null);
-        replica.Fakes.Services.Catalog.Update(state => state with { Level = level }, []);
+        replica.Fakes.Services.Catalog.Update(state => state with { Version = 1, Level = level }, []);
         return replica;
     }
 }

@@ -23,8 +23,8 @@ internal static class FastPathScenarios
     ];
 
     /// <summary>
-    /// Only A has accepted a write. B wins a term with C, misses that write, and fails after its own accept. Repair then copies the write to
-    /// C. So a majority holds it, but B's record will replace it. B's steps are delivered by hand, because it must fail between two of them.
+    /// Only A has accepted a write. B wins a term with C, misses that write, and fails after its own accept. Repair then copies the write
+    /// to C. So a majority holds it, but B's record will replace it. B's steps are delivered by hand, so that it fails between two.
     /// </summary>
     private static async Task CopiedVoteAsync(Stage stage)
     {
@@ -39,7 +39,8 @@ internal static class FastPathScenarios
         var prepare = new ConsensusRequest(ConsensusStep.Prepare, stage.Range, version, 3, Key, term);
         await StepAsync(stage.B, prepare);
         await StepAsync(stage.C, prepare);
-        await StepAsync(stage.B, prepare with { Step = ConsensusStep.Accept, Ballot = term + 1, Proposal = first with { Ballot = term + 1 } });
+        var fence = first with { Ballot = term + 1 };
+        await StepAsync(stage.B, prepare with { Step = ConsensusStep.Accept, Ballot = fence.Ballot, Proposal = fence });
         var replica = stage.C.Replica(stage.Range).AsReference<IReplicaExchangeGrain>();
         var root = await stage.C.Process!.Run(() => replica.GetRootAsync(new ExchangeScope(version, 3)).AsTask());
         var copy = new MergeCommand(Key, half, ConflictPolicy.LastWriteWins, version) { RepairTicket = root.RepairTicket };
@@ -62,7 +63,7 @@ internal static class FastPathScenarios
         }
     }
 
-    /// <summary>Clients overwrite the same keys at once, through different minters. So each replica meets sets that lack what it holds.</summary>
+    /// <summary>Clients write the same keys at once, through different minters. So replicas meet sets that lack what they hold.</summary>
     private static async Task RacingMintersAsync(Stage stage)
     {
         await stage.PauseRepairAsync();
@@ -73,8 +74,13 @@ internal static class FastPathScenarios
             await stage.PassAsync(0.1);
             await Task.WhenAll(clients.Select(client => client.PutAsync(key)));
             await stage.PassAsync(0.1);
-            var held = stage.World.History.Stored.Where(stored => stored.Key == key).GroupBy(static stored => stored.Node);
-            stage.Expect(held.All(static writes => writes.Last().Set.Siblings.Length == 4), "a replica lacks a version that nobody replaced");
+            // No write has a context, so each set must have the siblings of the one before it.
+            foreach (var writes in stage.World.History.Stored.Where(stored => stored.Key == key).GroupBy(static stored => stored.Node))
+            {
+                var keepsAll = writes.Zip(writes.Skip(1))
+                    .All(static pair => pair.First.Set.Siblings.All(sibling => pair.Second.Set.Find(sibling.Dot) is not null));
+                stage.Expect(keepsAll, $"{writes.Key} has dropped a sibling of {key}");
+            }
         }
     }
 }

@@ -1,5 +1,6 @@
 using OrleansKv.Primitives;
 using OrleansKv.Replicas;
+using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Storage.Index;
@@ -10,12 +11,12 @@ public sealed class KeyFilterTests
     public void A_full_filter_passes_all_of_its_keys_and_few_others()
     {
         const int Keys = 20_000;
-        var filter = new KeyFilter(Keys);
+        var filter = new ulong[KeyFilter.WordsFor(Keys)];
         var hashes = Enumerable.Range(0, 2 * Keys).Select(static i => KeyHash.Of(LogStores.Key(i))).ToArray();
-        foreach (var hash in hashes[..Keys]) filter.Add(hash);
+        foreach (var hash in hashes[..Keys]) KeyFilter.Add(filter, hash);
 
-        Assert.Equal(Keys, hashes[..Keys].Count(filter.MayContain));
-        Assert.InRange(hashes[Keys..].Count(filter.MayContain), 0, Keys / 50);
+        Assert.Equal(Keys, hashes[..Keys].Count(hash => KeyFilter.MayContain(filter, hash)));
+        Assert.InRange(hashes[Keys..].Count(hash => KeyFilter.MayContain(filter, hash)), 0, Keys / 50);
     }
 
     [Theory]

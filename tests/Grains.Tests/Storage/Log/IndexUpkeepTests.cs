@@ -123,8 +123,10 @@ public sealed class IndexUpkeepTests
     [Fact]
     public async Task The_write_that_finds_the_damage_is_kept_and_the_next_start_takes_the_new_index()
     {
+        // After a start the range has no filter, so a new key is looked up in the engine.
+        await using (var first = await OpenAsync(_directory, Eager)) await FillAsync(first, 100);
         var store = await OpenAsync(_directory, Eager);
-        var range = await FillAsync(store, 100);
+        var range = await store.RangeAsync();
         _directory.Index.IsDamaged = true;
         await range.WriteAsync(Key(100), SetOf("100"));
         await store.MaintainAsync();
