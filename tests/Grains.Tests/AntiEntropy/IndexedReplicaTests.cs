@@ -142,7 +142,7 @@ public sealed class IndexedReplicaTests : IAsyncLifetime
     {
         var now = _replica.Fakes.Time.GetUtcNow().ToUnixTimeMilliseconds();
         await StoreRegistersAsync("db", "deleted", 50, ValueChecksum.CreateTombstone());
-        Assert.Equal(0, (await ScanAsync(ScanDetail.WithoutTombstones)).Live);
+        Assert.Equal((0, 0), ((await ScanAsync(ScanDetail.WithoutTombstones)).Live, _store.RowsScanned));
         await StoreRegistersAsync("db", "lasting", 1_100, ValueChecksum.Create([1], null));
         Assert.Equal((1_100, 0), ((await ScanAsync(ScanDetail.NoKeys)).Live, _store.RowsScanned));
         await StoreRegistersAsync("db", "expiring", 30, ValueChecksum.Create([1], null, now + 1));
@@ -158,6 +158,8 @@ public sealed class IndexedReplicaTests : IAsyncLifetime
 
     private async Task<ScannedRange> ScanAsync(ScanDetail detail)
     {
+        // Writes scan too, to fill the range's filter.
+        _store.RowsScanned = 0;
         var peers = _replica.Fakes.Services;
         var scan = new ReplicaScan(0, _replica.Reads, _replica.Grain.Indexes, peers.Deletions, peers.Time);
         return (await scan.ScanAsync(new ScanCall("db", 3, 0, [1], 0, detail), int.MaxValue, int.MaxValue, static () => false)).Held;
