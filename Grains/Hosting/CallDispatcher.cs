@@ -19,7 +19,7 @@ internal sealed class CallDispatcher(
     public void Dispatch(NodeLink link, long id, LinkMessage message)
     {
         if (message is ConsensusRequest request)
-            consensus.Serve(link, id, request);
+            _ = consensus.ServeAsync(link, id, request);
         else if (message is ReadCall or StoreCall or MintCall or BulkCall or ScanCall or BroadcastCall
             or YieldCall or ReturnCall or ResignCall)
             _ = ServeAsync(link, id, message);

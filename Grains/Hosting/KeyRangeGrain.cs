@@ -183,8 +183,8 @@ internal sealed class KeyRangeGrain(
         InTurnAsync(() => _replica.Reads.ReadAllAsync(keys.Length, i => new ObjectKey(bucket, keys[i]), withValues, maxBytes, atOnce: 8));
 
     /// <inheritdoc/>
-    public async ValueTask<ImmutableArray<string>> ListBucketsAsync() =>
-        [.. (await Indexes.GetKeysAsync()).Buckets.Select(static bucket => bucket.Name)];
+    public ValueTask<ImmutableArray<string>> ListBucketsAsync() => InTurnAsync<ImmutableArray<string>>(async () =>
+        [.. (await Indexes.GetKeysAsync()).Buckets.Select(static bucket => bucket.Name)]);
 
     /// <inheritdoc/>
     public ValueTask<bool> HasKeysAsync(string bucket) => InTurnAsync(async () =>

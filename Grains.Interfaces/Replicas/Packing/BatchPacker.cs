@@ -118,7 +118,7 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
     private BatchPacker Add(ValueContent? content) => content is null ? Add(false) : Add(true)
         .Add(content.Value).Add(content.ContentType).Add(content.Checksum).Add(content.IsTombstone).Add(content.ExpiresAt);
 
-    private BatchPacker Add(CallBatch? set, ulong replaces) => set is null ? Add(false) : Add(true, replaces).Add(set.Value);
+    private BatchPacker Add(CallBatch? set, ulong replaces) => set is null ? Add(false, replaces) : Add(true, replaces).Add(set.Value);
 
     private BatchPacker Add(BulkMerge merge) => Add(merge.Key).Add(merge.Set, merge.Replaces);
 

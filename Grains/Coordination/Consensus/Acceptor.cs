@@ -134,9 +134,7 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
 
     private ConsensusReply VoteOf(ConsensusRequest request, AcceptorState state, ReadReply read, bool isSent)
     {
-        if (read is not { Status: ReadStatus.Found or ReadStatus.Missing, IsUnsure: false } || !MayTell(request))
-            return ConsensusReply.NoVote;
-        if (read.Set is not { } record) return ConsensusReply.Ok;
+        if (read is not { Status: ReadStatus.Found, IsUnsure: false, Set: { } record } || !MayTell(request)) return ConsensusReply.NoVote;
         if (!record.IsRegister() || !state.IsVote(RegisterRecords.BallotOf(record))) return ConsensusReply.NoVote;
         // The coordinator may have missed the deletion.
         if (node.Deletions.CutoffOf(request.Key) is > 0 and var cutoff && record.Siblings[0].Written.UnixMilliseconds <= cutoff)

@@ -44,18 +44,12 @@ internal sealed class ConsensusCalls(Peers peers, NodeLinks links, ILogger<Conse
 
     public static ConsensusReply ReplyOf(LinkMessage message) => message as ConsensusReply ?? Silent;
 
-    /// <inheritdoc cref="Acceptor.TryLearn"/>
-    public ConsensusReply? TryLearn(ConsensusRequest request, bool isSent) =>
-        _ranges.TryGetValue(request.Range, out var range) ? range.Acceptor.TryLearn(request, isSent) : null;
+    /// <summary>This node's answer to its own quorum read; null where that takes a call.</summary>
+    public ConsensusReply? TryLearn(ConsensusRequest request) =>
+        _ranges.TryGetValue(request.Range, out var range) ? range.Acceptor.TryLearn(request, isSent: false) : null;
 
-    public void Serve(NodeLink caller, long id, ConsensusRequest request)
-    {
-        if (request.Step == ConsensusStep.Learn && TryLearn(request, isSent: true) is { } vote) caller.Post(id, vote);
-        else _ = ServeAsync(caller, id, request);
-    }
-
-    /// <summary>Takes a step in the replica's turns, and replies from there.</summary>
-    private async Task ServeAsync(NodeLink caller, long id, ConsensusRequest request)
+    /// <summary>Takes a step in the replica's turns, and replies from there. Most quorum reads need no turn.</summary>
+    public async Task ServeAsync(NodeLink caller, long id, ConsensusRequest request)
     {
         var isProposal = request.Step == ConsensusStep.Propose;
         if (isProposal) Proposals.Begin(0);
@@ -66,6 +60,12 @@ internal sealed class ConsensusCalls(Peers peers, NodeLinks links, ILogger<Conse
             {
                 await peers.OpenOwnAsync(request.Range);
                 range = _ranges[request.Range];
+            }
+
+            if (request.Step == ConsensusStep.Learn && range.Acceptor.TryLearn(request, isSent: true) is { } vote)
+            {
+                caller.Post(id, vote);
+                return;
             }
 
             await range.Turns;

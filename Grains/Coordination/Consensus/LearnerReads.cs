@@ -3,11 +3,12 @@
 //
 // 1. A state is returned only if each acceptor of a majority holds it at the same ballot, as a vote (see Acceptor). So it is chosen. Any
 //    state that was chosen before the read began is on one of them, so no later one is.
-// 2. A key is missing if each of them lacks it. A key is reaped only after its end is chosen, so it was missing at some moment of the read.
-// 3. The read changes nothing. It fences no half-accepted write, which may therefore still take effect.
-// 4. Everything else goes to the proposer: answers that differ, fail or are late, a range that moves, an intent in the way, and a value
+// 2. The read changes nothing. It fences no half-accepted write, which may therefore still take effect.
+// 3. Everything else goes to the proposer: answers that differ, fail or are late, a range that moves, an intent in the way, and a value
 //    that has ended or is about to.
+// 4. So does a key without a record. Reaping removes an expired value without consensus, and a proposer may still continue from it.
 
+using System.Collections.Concurrent;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Redis.Commands;
@@ -16,12 +17,13 @@ using OrleansKv.Topology.Ring;
 namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>Runs the reads of clients in linearizable buckets. Safe on any thread.</summary>
-internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers registers, Random random)
+internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers registers)
 {
     /// <summary>With so many more failed rounds than successful ones, only one read in so many tries a round.</summary>
     internal const int MaxMisses = 16;
 
-    private readonly CommandContext _commands = new(Now: 0, peers.Options.MaxValueBytes, IsResp3: false, random);
+    /// <summary>For commands such as SRANDMEMBER. There are as many as were ever used at once.</summary>
+    private readonly ConcurrentQueue<Random> _randoms = new();
     private uint _reads;
 
     /// <summary>Kept without a lock: of two reads at once, one may not be counted.</summary>
@@ -33,8 +35,7 @@ internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers 
         var range = KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, table.Ring.KeyRanges);
         if (MayLearn(read, turn) && !table.Ring.Moves(range) && Begin(target, table, range, turn) is { } round)
         {
-            var isChosen = await round.Task;
-            var result = isChosen ? ResultOf(target.Key, round.Accepted, read) : null;
+            var result = await round.Task is { } chosen ? ResultOf(target.Key, chosen, read) : null;
             _misses = Math.Clamp(_misses + (result is null ? 1 : -1), 0, MaxMisses);
             if (result is { } learned) return learned;
         }
@@ -54,11 +55,14 @@ internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers 
     private Round? Begin(DataTarget target, ReplicaTable table, int range, uint turn)
     {
         var homes = table.HomeReplicas(range, target.Bucket.N);
-        var asked = NearestReplicas.Choose(peers, homes, Learner.QuorumOf(target.Bucket.N, homes.Length), turn);
+        var quorum = Learner.QuorumOf(target.Bucket.N, homes.Length);
+        var prompt = homes.RemoveAll(IsLateOrDown);
+        // The reads that still try after many misses must take the replicas in turn too.
+        var asked = NearestReplicas.Choose(peers, prompt.Length >= quorum ? prompt : homes, quorum, turn + (turn / MaxMisses));
         foreach (var home in asked)
-            if (!peers.IsReachable(home.Node)) return null;
+            if (!peers.IsReachable(home.Node) || !links.IsUp(home.Node)) return null;
         var request = new ConsensusRequest(ConsensusStep.Learn, range, table.Ring.VersionOf(range), target.Bucket.N, target.Key);
-        var own = asked[0].Node == peers.Node ? links.TryLearn(request, isSent: false) : null;
+        var own = asked[0].Node == peers.Node ? links.TryLearn(request) : null;
         if (own is { Status: not ConsensusStatus.Ok }) return null;
         ConsensusMetrics.RoundBegan(ConsensusStep.Learn);
         var round = new Round(asked.Length);
@@ -69,6 +73,9 @@ internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers 
         return round;
     }
 
+    /// <summary>Gossip takes seconds to notice a dead or frozen node.</summary>
+    private Predicate<ReplicaReference> IsLateOrDown => field ??= home => home.Calls.WasLate(peers.Time) || !links.IsUp(home.Node);
+
     /// <summary>A replica that is slower than usual is not waited for. The proposer asks all, and takes the fastest.</summary>
     private void Ask(ReplicaReference home, ConsensusRequest request, Round round, DateTimeOffset deadline)
     {
@@ -77,7 +84,10 @@ internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers 
         links.Call(home.Node, request, patience < most ? patience : most, message =>
         {
             var (took, reply) = (peers.Time.GetElapsedTime(began), ConsensusCalls.ReplyOf(message));
-            home.Calls.Latency(isLarge: false).Record(took);
+            if (reply.Status == ConsensusStatus.Silent) home.Calls.NoteLate(peers.Time);
+            // A failure comes at once, and would make a dead node pass for the fastest.
+            if (reply.Status is not (ConsensusStatus.Silent or ConsensusStatus.Down) || took >= patience)
+                home.Calls.Latency(isLarge: false).Record(took);
             var isSound = reply.Accepted is not { } sent || (ValueChecksum.Verify(sent.Content) && ValueChecksum.Verify(sent.Notes));
             // Between two answers that are far apart, the first acceptor could lose its disk and be rebuilt without its vote.
             round.Count(isSound && took < peers.Options.ReplicaTimeout ? reply : ConsensusReply.NoVote);
@@ -85,10 +95,19 @@ internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers 
     }
 
     /// <summary>Null if the proposer must answer.</summary>
-    private RegisterResult? ResultOf(ObjectKey key, Proposal? chosen, RegisterOperation read)
+    private RegisterResult? ResultOf(ObjectKey key, Proposal chosen, RegisterOperation read)
+    {
+        if (read.Commands is null) return ResultOf(key, chosen, read, commands: default);
+        if (!_randoms.TryDequeue(out var random)) random = new Random((int)links.NextRandom());
+        var result = ResultOf(key, chosen, read, new CommandContext(Now: 0, peers.Options.MaxValueBytes, IsResp3: false, random));
+        _randoms.Enqueue(random);
+        return result;
+    }
+
+    private RegisterResult? ResultOf(ObjectKey key, Proposal chosen, RegisterOperation read, CommandContext commands)
     {
         var now = peers.Time.GetUtcNow();
-        var register = new Register(chosen, floor: 0, peers.Deletions.CutoffOf(key)) { CommandContext = _commands };
+        var register = new Register(chosen, floor: 0, peers.Deletions.CutoffOf(key)) { CommandContext = commands };
         // The proposer's clock decides when a value expires, and may be ahead of this one.
         var soon = now + peers.Options.ReplicaTimeout;
         if (register.HolderAgainst(read, soon) is not null) return null;
@@ -99,27 +118,24 @@ internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers 
             : null;
     }
 
-    /// <summary>Completes with true if all asked acceptors have voted for one ballot, or all lack the key.</summary>
-    private sealed class Round(int asked) : TaskCompletionSource<bool>
+    /// <summary>Completes with the state that all asked acceptors have voted for; with null as soon as one has not.</summary>
+    private sealed class Round(int asked) : TaskCompletionSource<Proposal?>
     {
-        private const long NoneYet = -1;
-
-        private long _ballot = NoneYet;
+        private long _ballot;
         private int _left = asked;
-
-        public Proposal? Accepted { get; private set; }
+        private Proposal? _accepted;
 
         public void Count(ConsensusReply reply)
         {
-            var first = Interlocked.CompareExchange(ref _ballot, reply.Ballot, NoneYet);
-            if (reply.Status != ConsensusStatus.Ok || (first != NoneYet && first != reply.Ballot))
+            var first = Interlocked.CompareExchange(ref _ballot, reply.Ballot, 0);
+            if (reply.Status != ConsensusStatus.Ok || (first != 0 && first != reply.Ballot))
             {
-                TrySetResult(false);
+                TrySetResult(null);
                 return;
             }
 
-            if (reply.Accepted is { } accepted) Accepted = accepted;
-            if (Interlocked.Decrement(ref _left) == 0) TrySetResult(true);
+            if (reply.Accepted is { } accepted) _accepted = accepted;
+            if (Interlocked.Decrement(ref _left) == 0) TrySetResult(_accepted);
         }
     }
 }

@@ -14,6 +14,7 @@ internal sealed class NodeCalls(CoordinationOptions options, long stoodInForAt =
     private readonly ReadLatency _large = new(options.LatencyWindow);
 
     private long _stoodInForAt = stoodInForAt;
+    private long _lateAt = Never;
     private SiloAddress? _address;
     private long _incarnation;
 
@@ -34,6 +35,12 @@ internal sealed class NodeCalls(CoordinationOptions options, long stoodInForAt =
 
     /// <summary>The latency of answers with small values or none, or of those with large ones.</summary>
     public ReadLatency Latency(bool isLarge) => isLarge ? _large : _small;
+
+    /// <summary>Notes that a quorum read has given up waiting for the node.</summary>
+    public void NoteLate(TimeProvider time) => Volatile.Write(ref _lateAt, time.GetTimestamp());
+
+    public bool WasLate(TimeProvider time) =>
+        Volatile.Read(ref _lateAt) is not Never and var at && time.GetElapsedTime(at) < options.ReplicaTimeout;
 
     /// <summary>Notes that a fallback takes the node's place.</summary>
     public void StandIn(TimeProvider time) => Volatile.Write(ref _stoodInForAt, time.GetTimestamp());

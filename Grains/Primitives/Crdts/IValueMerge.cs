@@ -13,6 +13,7 @@ public interface IValueMerge
     string MediaType { get; }
 
     /// <summary>Merges two values. When it throws, both are kept as siblings. Called on several threads.</summary>
+    /// <remarks>It must be quick: the writes of other keys wait meanwhile.</remarks>
     byte[] Merge(ReadOnlyMemory<byte> left, ReadOnlyMemory<byte> right);
 }
 

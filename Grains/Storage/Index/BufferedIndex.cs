@@ -197,6 +197,7 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
 
         /// <summary>It differs between processes, so that a client cannot choose keys that collide.</summary>
         private static readonly int Seed = HashCode.Combine(0);
+
         public static readonly Comparison<Row> Order = static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key);
 
         public bool Equals(byte[]? x, byte[]? y) => x.AsSpan().SequenceEqual(y);

@@ -16,7 +16,7 @@ public sealed partial class LinearizableKeyTests
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task A_read_of_a_settled_or_missing_key_reaches_no_proposer(int home)
+    public async Task A_read_of_a_settled_key_reaches_no_proposer(int home)
     {
         var (key, homes) = await cluster.NewKeyAsync();
         var revision = (await _kv.PutAsync(key, "value")).Revision;
@@ -30,7 +30,6 @@ public sealed partial class LinearizableKeyTests
                 var before = Proposals();
                 var found = await reads.GetAsync(new(key, null, null), default);
                 Assert.Equal((revision, "value"), (found.Revision, KvTestCluster.Texts(found).Single()));
-                Assert.Empty((await reads.GetAsync(new(key with { Key = "missing" }, null, null), default)).Siblings);
                 return (inARow = Proposals() == before ? inARow + 1 : 0) == 5;
             },
             "five reads in a row reach no proposer");
@@ -54,6 +53,7 @@ public sealed partial class LinearizableKeyTests
         Assert.Equal((ConsensusStatus.NoVote, 0), await LearnAsync());
         await CopyAsync(term + 1);
         Assert.Equal((ConsensusStatus.Ok, term + 1), await LearnAsync());
+        Assert.Equal(ConsensusReply.NoVote, await cluster.SendAsync(node, learn with { Key = key with { Key = "missing" } }));
 
         async Task<(ConsensusStatus, long)> LearnAsync()
         {

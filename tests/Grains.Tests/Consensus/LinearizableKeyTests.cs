@@ -113,7 +113,7 @@ public sealed partial class LinearizableKeyTests(LinearizableCluster cluster) : 
         cluster.StoreOf(homes[1]).BeforeRead = read => Task.FromResult(read == missing ? Interlocked.Increment(ref queries) : 0);
 
         await Eventually.TrueAsync(
-            async () => await ReadAtProposerAsync(missing) is [] && Interlocked.Exchange(ref queries, 0) == 0, "a read needs no query");
+            async () => await _kv.ValuesAsync(missing) is [] && Interlocked.Exchange(ref queries, 0) == 0, "a read needs no query");
 
         cluster.Refuses = null;
         if (reapsAfterScan) await ReapAsync(homes[0], key);
@@ -150,7 +150,7 @@ public sealed partial class LinearizableKeyTests(LinearizableCluster cluster) : 
         var (key, homes) = await cluster.NewKeyAsync();
         await AcceptHalfAsync(key, homes[0]);
 
-        Assert.Equal(["half"], await ReadAtProposerAsync(key));
+        Assert.Equal(["half"], await _kv.ValuesAsync(key));
         await WithoutVoteAsync(homes[0], async () => Assert.Equal(["half"], await _kv.ValuesAsync(key)));
     }
 
