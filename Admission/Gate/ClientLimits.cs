@@ -82,6 +82,12 @@ internal sealed class ClientLimits(int requestsPerSecond, long bytesPerSecond, T
         Take(ref budget.RequestsUntil, cost, time.GetTimestamp(), long.MaxValue);
     }
 
+    /// <summary>Undoes the count of an admitted request that only carries others, which are counted themselves.</summary>
+    public void GiveBack(ClientBudget budget)
+    {
+        if (budget.Rates.Requests is > 0 and var rate) Interlocked.Add(ref budget.RequestsUntil, -(time.TimestampFrequency / rate));
+    }
+
     /// <summary>What a client has not used within a second it may use at once.</summary>
     private TimeSpan? Take(ref long until, long cost, long now, long most)
     {

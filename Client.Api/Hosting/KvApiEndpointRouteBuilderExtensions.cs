@@ -18,7 +18,9 @@ using OrleansKv.Client.Api.Repair;
 using OrleansKv.Client.Api.Replication;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Client.Api.Transactions;
+using OrleansKv.Client.Api.Trips;
 using OrleansKv.Replication;
+using OrleansKv.Trips;
 
 namespace OrleansKv.Client.Api.Hosting;
 
@@ -96,6 +98,8 @@ public static class KvApiEndpointRouteBuilderExtensions
         Map(AccessNeed.Key, "/v1/replication/batches", Post, links.ReceiveAsync);
 
         Map(AccessNeed.Key, TransactionEndpoint.Path, Post, routes.ServiceProvider.GetRequiredService<TransactionEndpoint>().PostAsync);
+        if (routes.ServiceProvider.GetService<TripEndpoint>() is { } trips)
+            Map(AccessNeed.Key, TripFormat.Path, Post, WithoutQuery(trips.PostAsync));
 
         var import = routes.ServiceProvider.GetRequiredService<ImportEndpoints>();
         Map(AccessNeed.Key, "/v1/redis", Get, WithoutQuery(import.DescribeAsync));

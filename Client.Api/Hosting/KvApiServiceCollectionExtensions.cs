@@ -25,6 +25,7 @@ using OrleansKv.Client.Api.Repair;
 using OrleansKv.Client.Api.Replication;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Client.Api.Transactions;
+using OrleansKv.Client.Api.Trips;
 using OrleansKv.Logging;
 using OrleansKv.Time;
 
@@ -57,6 +58,7 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton(provider => new BrowserGuard(
             options, provider.GetRequiredService<AccessAnswers>(), provider.GetRequiredService<IConfiguration>()["AllowedHosts"] ?? ""));
         services.AddSingleton<IStartupFilter, ServerStartupFilter>();
+        services.AddSingleton<TripEndpoint>();
         services.Configure<KestrelServerOptions>(server => KvKestrelLimits.Apply(server, options));
         // It saves a system call with each request. In return an idle connection keeps 4 KiB of memory.
         return services.Configure<SocketTransportOptions>(static sockets => sockets.WaitForDataBeforeAllocatingBuffer = false);

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Http.Extensions;
 using Microsoft.OpenApi;
 using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Problems;
+using OrleansKv.Client.Api.Trips;
 
 namespace OrleansKv.Client.Api.OpenApi;
 
@@ -9,7 +10,7 @@ namespace OrleansKv.Client.Api.OpenApi;
 /// Describes every endpoint of the front door. The endpoints read the request themselves, so nothing can be inferred from
 /// their signatures. The document is separate from any that the application has.
 /// </summary>
-internal sealed class KvDocument(ApiOptions options)
+internal sealed class KvDocument(ApiOptions options, TripEndpoint? trips = null)
 {
     /// <summary>Where the document is served.</summary>
     public const string Path = "/openapi/v1.json";
@@ -50,7 +51,7 @@ internal sealed class KvDocument(ApiOptions options)
 
         var operations = new OperationBuilder(document);
         foreach (var (path, item) in ObjectPaths.All(operations, options).Concat(ResourcePaths.All(operations, options)).Concat(ListPaths.All(operations)).Concat(RepairPaths.All(operations)).Concat(PlanPaths.All(operations, options))
-            .Concat(TransactionPaths.All(operations))
+            .Concat(TransactionPaths.All(operations)).Concat(trips is null ? [] : TripPaths.All(operations))
             .Concat(BackupPaths.All(operations))
             .Concat(ImportPaths.All(operations)).Concat(TrafficPaths.All(operations))
             .Concat(AccessPaths.All(operations, options)).Concat(ReplicationPaths.All(operations)))

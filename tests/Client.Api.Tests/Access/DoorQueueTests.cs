@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Admission.Queue;
 using OrleansKv.Client.Api.Fakes;
+using OrleansKv.Client.Api.Trips;
 using OrleansKv.Coordination;
 
 namespace OrleansKv.Client.Api.Access;
@@ -44,6 +45,24 @@ public sealed class DoorQueueTests : IAsyncLifetime
         _running.ForEach(static each => each.Dispose());
         Assert.Equal(HttpStatusCode.NoContent, (await timely).StatusCode);
         Assert.Equal(TimeSpan.FromMilliseconds(900), _host.Cluster.Last<PutRequest>().Timeout);
+    }
+
+    [Fact]
+    public async Task Each_call_of_a_trip_waits_for_the_turn_of_its_own_flow()
+    {
+        const string greedy = "PUT /v1/buckets/greedy/keys/k?timeout=";
+        var sending = SentTrip.SendAsync(_host.Client, greedy + "100ms", greedy + "1s");
+        await WaitingAsync(2);
+        _time.Advance(TimeSpan.FromMilliseconds(100));
+        using var trip = await sending;
+        Assert.True(await trip.NextAsync() is { Call: 0, Status: 503 });
+
+        using var mixed = await SentTrip.SendAsync(_host.Client, greedy + "5s", "PUT /v1/buckets/modest/keys/k");
+        Assert.True(await mixed.NextAsync() is { Call: 1, Status: 204 });
+        Assert.Equal(2, _control.Waiting);
+        _running.ForEach(static each => each.Dispose());
+        Assert.True(await trip.NextAsync() is { Call: 1, Status: 204 });
+        Assert.Contains(_host.Cluster.Requests, static each => each is PutRequest { Timeout.TotalMilliseconds: 900 });
     }
 
     [Fact]

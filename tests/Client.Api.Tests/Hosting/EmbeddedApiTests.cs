@@ -53,6 +53,14 @@ public sealed class EmbeddedApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task There_are_no_trips_because_their_calls_would_bypass_the_applications_middleware()
+    {
+        await StartAsync(static app => app.MapKvApi());
+        Assert.Equal(404, (await SendAsync("POST", "/v1/trips")).Status);
+        Assert.DoesNotContain("/v1/trips", await Http.GetStringAsync("/openapi/v1.json"));
+    }
+
+    [Fact]
     public async Task Only_our_routes_get_our_errors()
     {
         await StartAsync(app =>

@@ -1,4 +1,5 @@
 using OrleansKv.Client.Api.Fakes;
+using OrleansKv.Client.Api.Trips;
 
 namespace OrleansKv.Client.Api.OpenApi;
 
@@ -26,6 +27,7 @@ public sealed partial class DocumentTests
             SlowAsync("PATCH", BucketPath, "/v1/buckets/slow"),
             SlowAsync("POST", DeletionsPath, "/v1/buckets/slow/deletions"),
             SlowAsync("POST", TransactionsPath, TransactionsPath),
+            SlowAsync("POST", SentTrip.Path, SentTrip.Path, SentTrip.MediaType),
             SlowAsync("POST", PlansPath, PlansPath),
             SlowAsync("POST", "/v1/cluster/backup/changed", "/v1/cluster/backup/changed"),
             SlowAsync("POST", "/v1/cluster/backup/history", "/v1/cluster/backup/history"),
