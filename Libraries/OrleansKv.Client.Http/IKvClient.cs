@@ -81,7 +81,7 @@ public partial interface IKvClient
     /// <exception cref="KvException">The change was refused or failed.</exception>
     Task<BucketProperties> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken = default);
 
-    /// <summary>Reads many keys, <see cref="KvClientOptions.BatchConcurrency"/> at once. Each is a request of its own, and fails on its own.</summary>
+    /// <summary>Reads many keys. Over HTTP, small reads share requests. Each fails on its own; they are no transaction.</summary>
     /// <param name="keys">The keys.</param>
     /// <param name="options">How to read each of them; null: as the buckets say.</param>
     /// <param name="cancellationToken">Ends the wait for all.</param>

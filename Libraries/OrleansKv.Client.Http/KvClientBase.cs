@@ -177,7 +177,7 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
     /// <inheritdoc/>
     public Task<ImmutableArray<KvOutcome<KvGetResult>>> GetManyAsync(
         IReadOnlyList<ObjectKey> keys, KvGetOptions? options = null, CancellationToken cancellationToken = default) =>
-        Batch.RunAsync(keys, static key => key, _options.BatchConcurrency, (key, token) => GetAsync(key.Bucket, key.Key, options, token), cancellationToken);
+        BulkReads.RunAsync(this, _transport as Http.HttpTransport, keys, options, _options.BatchConcurrency, cancellationToken);
 
     /// <inheritdoc/>
     public Task<ImmutableArray<KvOutcome<KvWriteResult>>> PutManyAsync(IReadOnlyList<KvPut> puts, CancellationToken cancellationToken = default) =>

@@ -75,7 +75,7 @@ public sealed record KvClientOptions
     /// <summary>The longest backoff, unless the server asks for more. <see cref="RetryDelay"/> to 1 min; default 2 s.</summary>
     public TimeSpan MaxRetryDelay { get; set; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>Requests of a batch that run at once. 1 to 1,024; default 16.</summary>
+    /// <summary>Entries of a batch that run at once; more where they share requests. 1 to 1,024; default 16.</summary>
     public int BatchConcurrency { get; set; } = 16;
 
     /// <summary>

@@ -35,6 +35,9 @@ public sealed record KvGetOptions
     /// <summary>Asks only for the size of the set.</summary>
     internal bool IsCount { get; init; }
 
+    /// <summary>Other reads are being sent with it.</summary>
+    internal bool IsOneOfMany { get; init; }
+
     internal bool IsPartial => Field is { Count: > 0 } || Element is not null || IsCount;
 }
 

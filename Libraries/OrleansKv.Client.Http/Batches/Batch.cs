@@ -14,23 +14,24 @@ internal static class Batch
         ArgumentNullException.ThrowIfNull(items);
         var outcomes = new KvOutcome<TResult>[items.Count];
         var limits = new ParallelOptions { MaxDegreeOfParallelism = concurrency, CancellationToken = cancellationToken };
-        await Parallel.ForAsync(0, outcomes.Length, limits, async (index, token) =>
-        {
-            // What is wrong with one entry is no reason to lose what became of the others.
-            if (items[index] is not { } item || keyOf(item) is { Bucket: null } or { Key: null })
-            {
-                outcomes[index] = new KvOutcome<TResult>(null, KvErrors.Invalid("The entry has no key."));
-                return;
-            }
-            try
-            {
-                outcomes[index] = new KvOutcome<TResult>(await request(item, token), null);
-            }
-            catch (KvException exception)
-            {
-                outcomes[index] = new KvOutcome<TResult>(null, exception);
-            }
-        });
+        await Parallel.ForAsync(
+            0, outcomes.Length, limits, async (index, token) => outcomes[index] = await RunOneAsync(items[index], keyOf, request, token));
         return ImmutableCollectionsMarshal.AsImmutableArray(outcomes);
+    }
+
+    /// <summary>What is wrong with one entry is no reason to lose what became of the others.</summary>
+    public static async ValueTask<KvOutcome<TResult>> RunOneAsync<TItem, TResult>(
+        TItem item, Func<TItem, ObjectKey> keyOf, Func<TItem, CancellationToken, Task<TResult>> request, CancellationToken token)
+        where TResult : class
+    {
+        if (item is null || keyOf(item) is { Bucket: null } or { Key: null }) return new(null, KvErrors.Invalid("The entry has no key."));
+        try
+        {
+            return new(await request(item, token), null);
+        }
+        catch (KvException exception)
+        {
+            return new(null, exception);
+        }
     }
 }

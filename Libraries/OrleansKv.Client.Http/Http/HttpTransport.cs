@@ -1,9 +1,9 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Headers;
 using OrleansKv.Client.Http.Documents;
 using OrleansKv.Client.Routing;
 using OrleansKv.Client.Transport;
+using OrleansKv.Client.Trips;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 using OrleansKv.Security;
@@ -36,6 +36,7 @@ internal sealed partial class HttpTransport : IKvTransport
         var handler = HandlerOf(options);
         _http = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
         _keyless = new HttpClient(handler, disposeHandler: false) { Timeout = Timeout.InfiniteTimeSpan };
+        _lines = new Lines(_http, options);
         if (options.AccessKey is { } key)
             _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", key);
         _nodes = options.NodeUrls.ToDictionary(static pair => pair.Key, static pair => AddressOf(pair.Value), StringComparer.Ordinal);
@@ -68,7 +69,9 @@ internal sealed partial class HttpTransport : IKvTransport
     {
         var target = TargetWriter.Object(address, key, 'r', options.R, options.Timeout, options.Sloppy, part: options);
         using var message = new HttpRequestMessage(HttpMethod.Get, target);
-        using var response = await SendAsync(message, cancellationToken);
+        var company = _lines.HasLargeReads(key.Bucket) ? Company.None : options.IsOneOfMany ? Company.Expected : Company.IfBusy;
+        using var response = await SendAsync(message, new KeyCall(address, default, company), cancellationToken);
+        _lines.NoteRead(key.Bucket, response.Content.Headers.ContentLength ?? 0);
         var ring = RingVersionOf(response);
         var context = HeaderOf(response.Headers, ContextHeader);
         switch (response.StatusCode)
@@ -95,14 +98,16 @@ internal sealed partial class HttpTransport : IKvTransport
         if (options.ContentType is { } type)
             Add(message.Content.Headers, "Content-Type", type);
         if (options.IsKeyNew) Add(message.Headers, FirstAttemptHeader, "true");
-        return await WriteAsync(message, options.Context, options.Condition, options.IdempotencyKey, cancellationToken);
+        var call = KeyCall.Write(address, value.AsMemory());
+        return await WriteAsync(message, call, options.Context, options.Condition, options.IdempotencyKey, cancellationToken);
     }
 
     public async Task<KvWriteResult> DeleteAsync(string address, ObjectKey key, KvDeleteOptions options, CancellationToken cancellationToken)
     {
         using var message = new HttpRequestMessage(HttpMethod.Delete, TargetWriter.Object(address, key, 'w', options.W, options.Timeout, options.Sloppy));
         if (options.IsKeyNew) Add(message.Headers, FirstAttemptHeader, "true");
-        return await WriteAsync(message, options.Context, options.Condition, options.IdempotencyKey, cancellationToken);
+        var call = KeyCall.Write(address);
+        return await WriteAsync(message, call, options.Context, options.Condition, options.IdempotencyKey, cancellationToken);
     }
 
     public async Task<KvWriteResult?> TouchAsync(string address, ObjectKey key, TimeSpan ttl, KvTouchOptions options, CancellationToken cancellationToken)
@@ -110,7 +115,7 @@ internal sealed partial class HttpTransport : IKvTransport
         using var message = new HttpRequestMessage(HttpMethod.Post, TargetWriter.Touch(address, key, ttl, options));
         try
         {
-            return await WriteAsync(message, null, null, options.IdempotencyKey, cancellationToken);
+            return await WriteAsync(message, KeyCall.Write(address), null, null, options.IdempotencyKey, cancellationToken);
         }
         catch (KvException exception) when (exception.Code == KeyNotFound)
         {
@@ -124,10 +129,11 @@ internal sealed partial class HttpTransport : IKvTransport
         var target = TargetWriter.Object(
             address, key, 'w', options.W, options.Timeout, options.Sloppy, options.Ttl, withValue: options.ReturnValue);
         using var message = new HttpRequestMessage(HttpMethod.Post, target);
-        message.Content = new ReadOnlyMemoryContent(OperationText.Write(operation)) { Headers = { ContentType = Json } };
+        var body = OperationText.Write(operation);
+        message.Content = new ReadOnlyMemoryContent(body) { Headers = { ContentType = Json } };
         Add(message.Headers, IdHeader, options.Id!);
         if (options.IsKeyNew) Add(message.Headers, FirstAttemptHeader, "true");
-        using var response = await SendAsync(message, cancellationToken);
+        using var response = await SendAsync(message, KeyCall.Write(address, body), cancellationToken);
         var ring = RingVersionOf(response);
         return response.StatusCode switch
         {
@@ -229,7 +235,7 @@ internal sealed partial class HttpTransport : IKvTransport
     }
 
     private async Task<KvWriteResult> WriteAsync(
-        HttpRequestMessage message, string? context, KvCondition? condition, string? id, CancellationToken cancellationToken)
+        HttpRequestMessage message, KeyCall call, string? context, KvCondition? condition, string? id, CancellationToken cancellationToken)
     {
         // After a broken connection, the handler resends a request that has no body. That would hide an attempt that may have been done.
         message.Content ??= new ByteArrayContent([]);
@@ -241,7 +247,7 @@ internal sealed partial class HttpTransport : IKvTransport
             Add(message.Headers, "If-None-Match", "*");
         if (condition is { ETags.IsEmpty: false })
             Add(message.Headers, "If-Match", condition.ETags is ["*"] ? "*" : string.Join(", ", condition.ETags.Select(static etag => $"\"{etag}\"")));
-        using var response = await SendAsync(message, cancellationToken);
+        using var response = await SendAsync(message, call, cancellationToken);
         var ring = RingVersionOf(response);
         return response.StatusCode == HttpStatusCode.NoContent
             ? new KvWriteResult(HeaderOf(response.Headers, ContextHeader), ETagOf(response))
@@ -250,36 +256,6 @@ internal sealed partial class HttpTransport : IKvTransport
                 Revision = RevisionOf(response),
             }
             : throw await HttpErrors.ReadAsync(response, ring, cancellationToken);
-    }
-
-    /// <summary>Sends, and tells failures before the server can have got the request from later ones.</summary>
-    private async Task<HttpResponseMessage> SendAsync(HttpRequestMessage message, CancellationToken cancellationToken)
-    {
-        DistributedContextPropagator.Current.Inject(Activity.Current, message.Headers, static (headers, name, value) => Add((HttpHeaders)headers!, name, value));
-        try
-        {
-            // A handler may change the request's address.
-            var url = message.RequestUri!.OriginalString;
-            var response = await _http.SendAsync(message, cancellationToken);
-            if (_learned is not null && HeaderOf(response.Headers, "X-Kv-Node") is var node
-                && (node is not null || response.IsSuccessStatusCode))
-                _learned.Note(url, node);
-            return response;
-        }
-        catch (HttpRequestException exception) when (exception.HttpRequestError is
-            HttpRequestError.NameResolutionError or HttpRequestError.ConnectionError or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError)
-        {
-            throw KvErrors.NotSent(exception.Message, exception);
-        }
-        catch (HttpRequestException exception)
-        {
-            throw KvErrors.Broken(exception.Message, exception);
-        }
-        catch (OperationCanceledException exception) when (!cancellationToken.IsCancellationRequested)
-        {
-            // How the handler says that a connection was not made in time.
-            throw KvErrors.NotSent(exception.InnerException?.Message ?? exception.Message, exception);
-        }
     }
 
     private static async Task<T> ReadAsync<T>(HttpResponseMessage response, JsonTypeInfo<T> type, CancellationToken cancellationToken) where T : class
@@ -298,7 +274,7 @@ internal sealed partial class HttpTransport : IKvTransport
     private static async Task<KvValue> ValueOfAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {
         var headers = response.Content.Headers;
-        var bytes = await response.Content.ReadAsByteArrayAsync(cancellationToken);
+        var bytes = (response.Content as ReceivedContent)?.Bytes ?? await response.Content.ReadAsByteArrayAsync(cancellationToken);
         var type = HeaderOf(headers, "Content-Type") ?? KvValue.DefaultContentType;
         return new KvValue(bytes, type, headers.LastModified ?? DateTimeOffset.UnixEpoch, TimeOf(response, ExpiresHeader))
         {

@@ -1,6 +1,7 @@
 using System.Text;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
+using OrleansKv.Trips;
 
 namespace OrleansKv.Client.Http;
 
@@ -75,6 +76,8 @@ internal static class TargetWriter
         ("wait", TtlOf(wait)), ("values", options.WithValues ? "true" : null));
 
     public static Uri Transactions(string address) => List($"{address}/v1/transactions");
+
+    public static Uri Trips(string address) => new(address + TripFormat.Path, AsWritten);
 
     public static Uri Ring(string address) => new($"{address}/v1/cluster/ring", AsWritten);
 

@@ -75,6 +75,14 @@ internal static class KvErrors
     public static KvException NotSent(string reason, Exception? inner) =>
         new(503, KvCodes.ClusterUnavailable, $"The cluster cannot be reached: {reason}", inner) { IsCertainlyUndone = true, MayPass = true, IsUnreachable = true };
 
+    /// <summary>All connections to an address stayed busy: the request was not sent. The address may be well.</summary>
+    public static KvException NoConnection(TimeSpan waited) =>
+        new(503, KvCodes.ClusterUnavailable, $"No connection became free within {waited.TotalMilliseconds:0} ms. Nothing was sent.")
+        {
+            IsCertainlyUndone = true,
+            MayPass = true,
+        };
+
     /// <summary>The way to the cluster broke while the request was under way.</summary>
     public static KvException Broken(string reason, Exception inner) =>
         new(503, KvCodes.ClusterUnavailable, $"The call to the cluster failed before it was answered; a write may have been made nevertheless: {reason}", inner) { MayPass = true, IsUnreachable = true };

@@ -139,6 +139,8 @@ public sealed class SlowEndpointTests
         await using var client = world.Client;
         // The ring is read on another thread, and the first call waits for it.
         if (isRouted) await client.GetAsync("b", "first");
+        // Trips would leave on other threads too. Here the client learns that these endpoints take none.
+        await client.GetManyAsync([.. Enumerable.Range(0, 12).Select(static key => new ObjectKey("b", $"{key}"))]);
         world.Latency = static (_, _) => Fast;
         test(world);
     });
@@ -219,9 +221,10 @@ public sealed class SlowEndpointTests
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
             var (host, path) = (request.RequestUri!.Host, request.RequestUri.AbsolutePath);
+            if (path == "/v1/trips") return new(HttpStatusCode.NotFound);
             if (Refusing.Contains(host)) throw new HttpRequestException(HttpRequestError.ConnectionError, "Connection refused");
             if (path == "/health/writable") Checks.Add(Milliseconds);
-            else _asked.Add(host);
+            else lock (_asked) _asked.Add(host);
 
             var answered = new TaskCompletionSource();
             var latency = TimeSpan.FromMilliseconds(Latency(host, request));

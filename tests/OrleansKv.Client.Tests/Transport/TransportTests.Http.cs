@@ -17,11 +17,11 @@ public sealed partial class TransportTests
     [InlineData(40, 25_000, 0)]
     public async Task Many_small_puts_share_requests(int count, int bytes, int requests)
     {
-        var methods = new ConcurrentQueue<HttpMethod>();
-        await using var client = Watched(request => methods.Enqueue(request.Method));
+        var sent = new ConcurrentQueue<(HttpMethod Method, string Path)>();
+        await using var client = Watched(request => sent.Enqueue((request.Method, request.RequestUri!.AbsolutePath)));
         var puts = ManyPuts($"bulk-{count}-{bytes}", count, bytes);
         Assert.All(await client.PutManyAsync(puts), static outcome => Assert.Null(outcome.Error));
-        Assert.Equal(requests, methods.Count(static method => method == HttpMethod.Post));
+        Assert.Equal(requests, sent.Count(each => each == (HttpMethod.Post, $"/v1/buckets/{puts[0].Key.Bucket}/keys")));
         Assert.Equal(bytes, (await client.GetAsync(puts[^1].Key.Bucket, puts[^1].Key.Key)).Value!.Bytes.Length);
     }
 

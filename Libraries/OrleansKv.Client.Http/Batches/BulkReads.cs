@@ -1,0 +1,60 @@
+using System.Runtime.InteropServices;
+using OrleansKv.Client.Http;
+using OrleansKv.Client.Trips;
+using OrleansKv.Replicas;
+
+namespace OrleansKv.Client.Batches;
+
+/// <summary>
+/// Reads many keys as ordinary calls, each with its own route and retries. Where calls share trips, it keeps so many under way that the
+/// trips are full. It gets there step by step, so that large values or a rate limit show before they meet hundreds of reads.
+/// </summary>
+internal static class BulkReads
+{
+    /// <summary>A reader turns into this many when it finds that reads are cheap, and each of those may do so once more.</summary>
+    private const int Growth = 4, Steps = 2;
+
+    public static async Task<ImmutableArray<KvOutcome<KvGetResult>>> RunAsync(
+        IKvClient client, HttpTransport? http, IReadOnlyList<ObjectKey> keys, KvGetOptions? options, int concurrency,
+        CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(keys);
+        var areMany = http is not null && Math.Min(keys.Count, concurrency) > Line.FewCalls;
+        if (!areMany) return await Batch.RunAsync(keys, static key => key, concurrency, GetAsync, cancellationToken);
+
+        options = (options ?? new()) with { IsOneOfMany = true };
+        var (outcomes, taken) = (new KvOutcome<KvGetResult>[keys.Count], -1);
+        // Off the caller's scheduler, as other batches are. In one piece, so that the first reads gather.
+        await Task.Run(
+            () => IsCheap(keys[0]) ? StartAsync(concurrency * Growth, Steps - 1) : StartAsync(concurrency, Steps), cancellationToken);
+        return ImmutableCollectionsMarshal.AsImmutableArray(outcomes);
+
+        Task<KvGetResult> GetAsync(ObjectKey key, CancellationToken token) => client.GetAsync(key.Bucket, key.Key, options, token);
+
+        // An application's resolver counts on no more concurrency than it has asked for.
+        bool IsCheap(ObjectKey key) => options.Resolver is null && key.Bucket is not null && http!.SharesReads(key.Bucket);
+
+        Task StartAsync(int readers, int steps) => Task.WhenAll(Enumerable.Range(0, readers).Select(_ => ReadAsync(steps)));
+
+        async Task ReadAsync(int steps)
+        {
+            while (Interlocked.Increment(ref taken) is var index && index < outcomes.Length)
+            {
+                try
+                {
+                    outcomes[index] = await Batch.RunOneAsync(keys[index], static key => key, GetAsync, cancellationToken);
+                }
+                catch
+                {
+                    // The batch has failed, so the other readers take no further keys.
+                    Volatile.Write(ref taken, outcomes.Length);
+                    throw;
+                }
+
+                if (steps > 0 && outcomes[index].Error is null && IsCheap(keys[index])) break;
+            }
+
+            if (Volatile.Read(ref taken) < outcomes.Length) await StartAsync(Growth, steps - 1);
+        }
+    }
+}
