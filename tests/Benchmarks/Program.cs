@@ -18,6 +18,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["backup"] = BackupBenchmark.RunAsync,
     ["points"] = PointsBenchmark.RunAsync,
     ["cache"] = args => AloneAsync(args, CacheBenchmark.RunAsync),
+    ["client"] = ClientBenchmark.RunAsync,
     ["peers"] = PeersBenchmark.RunAsync,
     ["against"] = AgainstBenchmark.RunAsync,
     ["scale"] = ScaleBenchmark.RunAsync,

@@ -31,6 +31,9 @@ internal sealed class KvNodes(DirectoryInfo data, string? tool = null, int size 
 
     public IEnumerable<Uri> Urls => base.Doors.Select(static door => new Uri($"http://{door}"));
 
+    public Dictionary<string, string> Gateways =>
+        Enumerable.Range(0, Size).ToDictionary(static node => $"node-{node + 1}", node => $"127.0.0.1:{Ports[(2 * Size) + node]}");
+
     /// <summary>How long it took until all were ready.</summary>
     public TimeSpan StartTime { get; private set; }
 
