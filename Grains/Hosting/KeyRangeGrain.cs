@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Backup;
-using OrleansKv.Catalog;
 using OrleansKv.Coordination.Buckets;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Quorums;

@@ -9,7 +9,6 @@
 // 4. So does a key without a record. Reaping removes an expired value without consensus, and a proposer may still continue from it.
 
 using System.Collections.Concurrent;
-using OrleansKv.Catalog;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Topology.Ring;

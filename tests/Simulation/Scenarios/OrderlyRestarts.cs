@@ -25,7 +25,7 @@ internal sealed class OrderlyRestarts(Stage stage)
 
     public static DirectedScenario Scenario { get; } = new(
         "orderly-restarts", static stage => new OrderlyRestarts(stage).RunAsync(static self => self.MaintainAsync()),
-        PlantedBug.NoMintLock, PlantedBug.MinterNotCaughtUp, PlantedBug.NoResignation)
+        PlantedBug.NoMintLock, PlantedBug.NoResignation)
     {
         Spares = 2,
         Adjust = static plan => plan with { NodeOptions = new() { Members = plan.NodeOptions.Members, Ring = plan.NodeOptions.Ring } },
@@ -38,6 +38,26 @@ internal sealed class OrderlyRestarts(Stage stage)
         Finds = [PlantedBug.NoMintLock],
         Spares = 0,
     };
+
+    /// <summary>A coordinator's read has missed the last version of the former minter. Few restarts have that race.</summary>
+    public static DirectedScenario NextMinter { get; } = new("next-minter", CreateTwiceAsync, PlantedBug.MinterNotCaughtUp);
+
+    private static async Task CreateTwiceAsync(Stage stage)
+    {
+        await stage.PauseRepairAsync();
+        var (key, world) = (new ObjectKey("created", "key"), stage.World);
+        var range = KeySpace.RangeOf(key.Bucket, key.Key, world.Ring.KeyRanges);
+        stage.Expect(await CreateAsync(stage.A) == WriteStatus.Stored, "the first minter refused");
+        stage.Expect(await CreateAsync(stage.B) == WriteStatus.PreconditionFailed, "two minters have created one key");
+
+        async Task<WriteStatus> CreateAsync(SimulatedNode minter)
+        {
+            var command = new WriteCommand(
+                key, ValueChecksum.Create([1], null), CausalContext.Empty, ConflictPolicy.Siblings, new(MustBeAbsent: true, []),
+                Known: VersionSet.Empty, world.Ring.VersionOf(range), DateTimeOffset.MaxValue);
+            return (await minter.Process!.Run(() => minter.Replica(range).WriteAsync(command).AsTask())).Status;
+        }
+    }
 
     private async Task RunAsync(Func<OrderlyRestarts, Task> steps)
     {

@@ -117,7 +117,7 @@ internal static class RoundScenarios
         await stage.A.EnsureRunningAsync();
         await stage.PassAsync(5);
         await stage.PauseRepairAsync();
-        await ExpectWritesAsync(Read, "promise", "promise", "promise");
+        await ExpectWritesAsync(Put("never") with { IfRevision = 1 }, "promise", "promise", "promise");
         await ExpectWritesAsync(Put("second"), "key", "key", "key");
         await ExpectWritesAsync(Read);
 
