@@ -10,9 +10,10 @@ internal static class ResponseBody
     public const int PieceBytes = 64 * 1024;
 
     /// <summary>Sends these bytes, and whatever was written to the body before.</summary>
-    public static async ValueTask WriteAsync(HttpContext context, ReadOnlyMemory<byte> bytes)
+    /// <remarks><paramref name="heldBeside"/>: other bytes that stay in memory until the client has taken these.</remarks>
+    public static async ValueTask WriteAsync(HttpContext context, ReadOnlyMemory<byte> bytes, int heldBeside = 0)
     {
-        var (writer, size) = (context.Response.BodyWriter, bytes.Length);
+        var (writer, size) = (context.Response.BodyWriter, bytes.Length + heldBeside);
         Download? download = null, own = null;
         try
         {
@@ -68,7 +69,10 @@ internal sealed class Download : IDisposable
         try
         {
             var result = await flush;
-            return _buffer.Hold(_bytes, bytes) ? result : new(isCanceled: false, isCompleted: true);
+            if (_buffer.Hold(_bytes, bytes)) return result;
+            // The share's own abort may come too late. Nothing must follow an answer that lacks a part.
+            _context.Abort();
+            return new(isCanceled: false, isCompleted: true);
         }
         finally
         {

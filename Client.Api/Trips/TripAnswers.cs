@@ -66,7 +66,7 @@ internal sealed class TripAnswers(int calls) : IDisposable
             (var buffer, var length, isLast) = Take();
             // What is left unflushed leaves together with the end of the response.
             if (isLast && length <= ResponseBody.PieceBytes) trip.Response.BodyWriter.Write(buffer.AsSpan(0, length));
-            else await ResponseBody.WriteAsync(trip, buffer.AsMemory(0, length));
+            else await ResponseBody.WriteAsync(trip, buffer.AsMemory(0, length), heldBeside: RoomBytes + TripFormat.MaxBytes);
             ArrayPool<byte>.Shared.Return(buffer);
         }
     }

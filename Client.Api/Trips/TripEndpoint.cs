@@ -50,8 +50,15 @@ internal sealed class TripEndpoint(FrontDoor door, BodyReader bodies, ClientLimi
     {
         using var call = new TripCall(number, request, sender, answers);
         using var span = StartSpan(request.Head.Headers);
-        await door.RunAsync(call.Context, HandleAsync, isLimited: true);
-        call.Start();
+        try
+        {
+            await door.RunAsync(call.Context, HandleAsync, isLimited: true);
+            call.Start();
+        }
+        catch (OperationCanceledException) when (call.RequestAborted.IsCancellationRequested)
+        {
+            // It was ended while its refusal waited for room. Its answer is marked as broken, and the others go on.
+        }
 
         // A head that cannot be sent fails here, where the door still explains it.
         async Task HandleAsync(HttpContext context)

@@ -7,7 +7,7 @@ namespace OrleansKv.Client.Batches;
 
 /// <summary>
 /// Reads many keys as ordinary calls, each with its own route and retries. Where calls share trips, it keeps so many under way that the
-/// trips are full. It gets there step by step, so that large values or a rate limit show before they meet hundreds of reads.
+/// trips are full. It gets there step by step, and goes back when values turn out large, or calls are turned away.
 /// </summary>
 internal static class BulkReads
 {
@@ -23,7 +23,7 @@ internal static class BulkReads
         if (!areMany) return await Batch.RunAsync(keys, static key => key, concurrency, GetAsync, cancellationToken);
 
         options = (options ?? new()) with { IsOneOfMany = true };
-        var (outcomes, taken) = (new KvOutcome<KvGetResult>[keys.Count], -1);
+        var (outcomes, taken, surplus) = (new KvOutcome<KvGetResult>[keys.Count], -1, -concurrency);
         // Off the caller's scheduler, as other batches are. In one piece, so that the first reads gather.
         await Task.Run(
             () => IsCheap(keys[0]) ? StartAsync(concurrency * Growth, Steps - 1) : StartAsync(concurrency, Steps), cancellationToken);
@@ -34,7 +34,18 @@ internal static class BulkReads
         // An application's resolver counts on no more concurrency than it has asked for.
         bool IsCheap(ObjectKey key) => options.Resolver is null && key.Bucket is not null && http!.SharesReads(key.Bucket);
 
-        Task StartAsync(int readers, int steps) => Task.WhenAll(Enumerable.Range(0, readers).Select(_ => ReadAsync(steps)));
+        Task StartAsync(int readers, int steps, int replaced = 0)
+        {
+            Interlocked.Add(ref surplus, readers - replaced);
+            return Task.WhenAll(Enumerable.Range(0, readers).Select(_ => ReadAsync(steps)));
+        }
+
+        bool TryQuit()
+        {
+            if (Interlocked.Decrement(ref surplus) >= 0) return true;
+            Interlocked.Increment(ref surplus);
+            return false;
+        }
 
         async Task ReadAsync(int steps)
         {
@@ -51,10 +62,12 @@ internal static class BulkReads
                     throw;
                 }
 
-                if (steps > 0 && outcomes[index].Error is null && IsCheap(keys[index])) break;
+                var isCheap = IsCheap(keys[index]);
+                if (!isCheap && TryQuit()) return;
+                if (isCheap && steps > 0 && outcomes[index].Error is null) break;
             }
 
-            if (Volatile.Read(ref taken) < outcomes.Length) await StartAsync(Growth, steps - 1);
+            if (Volatile.Read(ref taken) < outcomes.Length) await StartAsync(Growth, steps - 1, replaced: 1);
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using System.Net.Http.Headers;
 using OrleansKv.Client.Transport;
 using OrleansKv.Client.Trips;
@@ -12,9 +13,10 @@ namespace OrleansKv.Client.Http;
 internal sealed partial class HttpTransport
 {
     private readonly Lines _lines;
+    private volatile bool _isDisposed;
 
     /// <summary>Whether many reads of a bucket would cost few requests, as far as the latest answers tell.</summary>
-    public bool SharesReads(string bucket) => _lines.AreShared && !_lines.HasLargeReads(bucket);
+    public bool SharesReads(string bucket) => _lines is { AreShared: true, AreThrottled: false } && !_lines.HasLargeReads(bucket);
 
     /// <summary>Whether a handler's exception says that no connection was made. A cancellation must not be the caller's.</summary>
     public static bool IsUnconnected(Exception exception) => exception is OperationCanceledException or HttpRequestException
@@ -38,6 +40,7 @@ internal sealed partial class HttpTransport
             var response = await (call is var (address, body, company)
                 ? _lines.To(address).SendAsync(message, body, company, cancellationToken)
                 : _http.SendAsync(message, cancellationToken));
+            if (response.StatusCode is HttpStatusCode.TooManyRequests or HttpStatusCode.ServiceUnavailable) _lines.NoteThrottled();
             if (_learned is not null && HeaderOf(response.Headers, "X-Kv-Node") is var node
                 && (node is not null || response.IsSuccessStatusCode))
                 _learned.Note(url, node);
@@ -51,6 +54,7 @@ internal sealed partial class HttpTransport
         }
         catch (OperationCanceledException exception) when (!cancellationToken.IsCancellationRequested)
         {
+            if (_isDisposed) throw KvErrors.Broken("The client was disposed.", exception);
             // How the handler says that a connection was not made in time.
             throw KvErrors.NotSent(exception.InnerException?.Message ?? exception.Message, exception);
         }

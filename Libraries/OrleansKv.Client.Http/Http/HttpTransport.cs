@@ -205,6 +205,7 @@ internal sealed partial class HttpTransport : IKvTransport
 
     public ValueTask DisposeAsync()
     {
+        _isDisposed = true;
         _keyless.Dispose();
         _http.Dispose();
         return default;

@@ -4,6 +4,7 @@ using OrleansKv.Client.Http;
 using OrleansKv.Client.Routing;
 using OrleansKv.Client.Telemetry;
 using OrleansKv.Client.Transport;
+using OrleansKv.Client.Trips;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Client.Requests;
@@ -215,6 +216,10 @@ internal sealed partial class RequestRunner(
         try
         {
             return await attempt(address, either.Token);
+        }
+        catch (CancelledUnsentException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw KvErrors.NoConnection(wait);
         }
         catch (OperationCanceledException exception) when (!cancellationToken.IsCancellationRequested)
         {

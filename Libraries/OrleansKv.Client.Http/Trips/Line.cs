@@ -33,7 +33,7 @@ internal sealed class Line(string address, Lines lines) : IThreadPoolWorkItem
     /// <summary>The oldest first.</summary>
     private readonly List<Departure> _underWay = [];
 
-    /// <summary>Calls that must travel alone have their own connections, so that they and small ones cannot starve each other.</summary>
+    /// <summary>Calls that must travel alone have their own connections, so that they cannot starve small ones.</summary>
     private readonly SemaphoreSlim _alone = new(lines.MaxAlone);
 
     /// <summary>Null until the address has been asked. No call is risked on an old node, or on a proxy that lacks the route.</summary>
@@ -57,13 +57,15 @@ internal sealed class Line(string address, Lines lines) : IThreadPoolWorkItem
         {
             using var cancel = cancellationToken.UnsafeRegister(static (each, token) => ((Passenger)each!).Cancel(token), passenger);
             Join(passenger);
-            if (await passenger.Task is { } answer) return answer;
+            if (await passenger.Task.ConfigureAwait(false) is { } answer) return answer;
+            lock (_lock) own = TryDepart();
         }
 
-        if (own is null && !await _alone.WaitAsync(lines.Patience, cancellationToken)) throw KvErrors.NoConnection(lines.Patience);
+        // A caller whose scheduler is blocked must not keep a connection from the others.
+        if (own is null) await WaitAloneAsync(cancellationToken).ConfigureAwait(false);
         try
         {
-            return await lines.Http.SendAsync(message, cancellationToken);
+            return await lines.Http.SendAsync(message, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
@@ -78,6 +80,27 @@ internal sealed class Line(string address, Lines lines) : IThreadPoolWorkItem
         while (NextTrip() is { } trip) _ = RunAsync(trip);
     }
 
+    private async Task WaitAloneAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (!await _alone.WaitAsync(lines.Patience, cancellationToken).ConfigureAwait(false))
+                throw KvErrors.NoConnection(lines.Patience);
+        }
+        catch (OperationCanceledException)
+        {
+            throw new CancelledUnsentException(cancellationToken);
+        }
+    }
+
+    /// <summary>A connection for one small call; null if all are busy. The caller locks.</summary>
+    private Departure? TryDepart()
+    {
+        if (_underWay.Count >= MaxDepartures) return null;
+        _underWay.Add(new Departure(Stopwatch.GetTimestamp(), calls: 1));
+        return _underWay[^1];
+    }
+
     /// <summary>True if a call is to share a trip. Otherwise it goes alone: at once if it gets a departure of its own.</summary>
     private bool Enter(Company company, out Departure? own)
     {
@@ -86,14 +109,15 @@ internal sealed class Line(string address, Lines lines) : IThreadPoolWorkItem
         {
             if (_takesTrips is false)
             {
-                var isBusy = company == Company.Expected || lines.MaxAlone - _alone.CurrentCount >= FewCalls;
+                var isBusy = company == Company.Expected || _underWay.Count >= FewCalls;
                 if (isBusy && Stopwatch.GetElapsedTime(_refusedAt) >= Pause) Ask();
-                return false;
+            }
+            else if (company == Company.Expected || _waiting.Count > 0 || _underWay.Count >= MaxDepartures || CallsUnderWay() >= FewCalls)
+            {
+                return true;
             }
 
-            if (company == Company.Expected || _waiting.Count > 0 || _underWay.Count >= MaxDepartures || CallsUnderWay() >= FewCalls)
-                return true;
-            _underWay.Add(own = new Departure(Stopwatch.GetTimestamp(), calls: 1));
+            own = TryDepart();
             return false;
         }
     }
@@ -154,7 +178,7 @@ internal sealed class Line(string address, Lines lines) : IThreadPoolWorkItem
     {
         var busy = _underWay.Count;
         if (_waiting.Count == 0 || busy >= MaxDepartures) return false;
-        if ((long)_waiting.Count * FewCalls * FewCalls >= CallsUnderWay() * busy) return true;
+        if (busy <= MaxDepartures - LastDepartures && (long)_waiting.Count * FewCalls * FewCalls >= CallsUnderWay() * busy) return true;
         var (now, due) = (Stopwatch.GetTimestamp(), _underWay[^1].LeftAt + GapAt(busy));
         if (now >= due) return true;
         if (_timerDue <= due) return false;
@@ -203,7 +227,7 @@ internal sealed class Line(string address, Lines lines) : IThreadPoolWorkItem
                     && bytes + next.Bytes <= TripFormat.MaxBytes)
                 {
                     // A call that was cancelled while it waited is never sent.
-                    if (_waiting.Dequeue().Task.IsCompleted) continue;
+                    if (!_waiting.Dequeue().TryClaim()) continue;
                     passengers.Add(next);
                     bytes += next.Bytes;
                 }

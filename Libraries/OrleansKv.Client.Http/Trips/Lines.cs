@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 
 namespace OrleansKv.Client.Trips;
 
@@ -19,6 +20,7 @@ internal sealed class Lines(HttpClient http, KvClientOptions options)
     /// <summary>Running means of the sizes of reads, by the hash of their bucket. A collision or a lost update costs only speed.</summary>
     private readonly int[] _readBytes = new int[1_024];
     private volatile bool _areShared;
+    private long _throttledUntil;
 
     public HttpClient Http => http;
 
@@ -30,6 +32,11 @@ internal sealed class Lines(HttpClient http, KvClientOptions options)
 
     /// <summary>Whether the latest trip was taken.</summary>
     public bool AreShared { get => _areShared; set => _areShared = value; }
+
+    /// <summary>Whether a call was turned away for load or for its rate in the last five seconds.</summary>
+    public bool AreThrottled => Stopwatch.GetTimestamp() < Volatile.Read(ref _throttledUntil);
+
+    public void NoteThrottled() => Volatile.Write(ref _throttledUntil, Stopwatch.GetTimestamp() + (5 * Stopwatch.Frequency));
 
     public Line To(string address)
     {

@@ -9,6 +9,7 @@ internal sealed class Passenger : TaskCompletionSource<HttpResponseMessage?>
 {
     private readonly ReadOnlyMemory<byte> _head, _body;
     private Trip? _trip;
+    private int _isSettled;
     private HttpResponseMessage? _answer;
     private byte[] _received = [];
     private List<byte[]>? _laterPieces;
@@ -39,6 +40,9 @@ internal sealed class Passenger : TaskCompletionSource<HttpResponseMessage?>
         }
     }
 
+    /// <summary>Settles whether it is sent. True for the first to ask: a trip, or a cancellation.</summary>
+    public bool TryClaim() => Interlocked.Exchange(ref _isSettled, 1) == 0;
+
     /// <summary>Joins a trip. Writes its frames, and returns their size.</summary>
     public int Board(Trip trip, int number, Span<byte> target)
     {
@@ -51,7 +55,8 @@ internal sealed class Passenger : TaskCompletionSource<HttpResponseMessage?>
     /// <summary>Ends its caller's wait. The trip goes on for the others.</summary>
     public void Cancel(CancellationToken cancellationToken)
     {
-        if (TrySetCanceled(cancellationToken)) Volatile.Read(ref _trip)?.EndIfUnwanted();
+        if (TryClaim()) TrySetException(new CancelledUnsentException(cancellationToken));
+        else if (TrySetCanceled(cancellationToken)) Volatile.Read(ref _trip)?.EndIfUnwanted();
     }
 
     /// <summary>Takes a frame of its answer. True if that was the last.</summary>
@@ -68,7 +73,10 @@ internal sealed class Passenger : TaskCompletionSource<HttpResponseMessage?>
                 else (_laterPieces ??= []).Add(frame.Content.ToArray());
                 return false;
             case FrameKind.End when _answer is not null:
-                ((ReceivedContent)_answer.Content).Bytes = _laterPieces is null ? _received : Join([_received, .. _laterPieces]);
+                var body = _laterPieces is null ? _received : Join([_received, .. _laterPieces]);
+                ((ReceivedContent)_answer.Content).Bytes = body;
+                if (_answer.Content.Headers.ContentLength != body.Length)
+                    throw new InvalidDataException("An answer's body differs from its Content-Length.");
                 TrySetResult(_answer);
                 (_received, _laterPieces) = ([], null);
                 return true;
@@ -115,6 +123,9 @@ internal sealed class Passenger : TaskCompletionSource<HttpResponseMessage?>
         return whole;
     }
 }
+
+/// <summary>A call was cancelled while it waited for a connection. So it is not done, and says nothing about its address.</summary>
+internal sealed class CancelledUnsentException(CancellationToken cancellationToken) : OperationCanceledException(cancellationToken);
 
 /// <summary>The body of an answer that came in a trip. A reader may keep its bytes, which saves two copies.</summary>
 internal sealed class ReceivedContent : HttpContent

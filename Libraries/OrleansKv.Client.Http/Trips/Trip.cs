@@ -92,8 +92,10 @@ internal sealed class Trip(List<Passenger> passengers, long leftAt) : Departure(
 
     private async Task HandOutRefusalAsync(HttpResponseMessage response)
     {
-        // Nothing has run. Alone, each call succeeds or gets a refusal of its own.
-        if ((int)response.StatusCode is (>= 300 and < 500) or 501)
+        // Nothing has run, so alone each call succeeds or gets a refusal of its own. A proxy may give another 4xx after it has forwarded.
+        var isOfDoor = response.Content.Headers.ContentType?.MediaType == "application/problem+json";
+        var status = (int)response.StatusCode;
+        if (status is (>= 300 and < 400) or 404 or 405 or 413 or 415 or 501 || (isOfDoor && status is >= 400 and < 500))
         {
             passengers.ForEach(static passenger => passenger.TrySetResult(null));
             return;

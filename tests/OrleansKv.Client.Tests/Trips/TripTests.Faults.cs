@@ -17,11 +17,11 @@ public sealed partial class TripTests
             return send();
         };
         var reads = Enumerable.Range(0, 300).Select(i => _client.GetAsync(_bucket, $"slow-{i}")).ToArray();
-        await _door.UntilArrivedAsync(Line.FewCalls + Lines.LeastAlone);
+        await _door.UntilArrivedAsync(Line.MaxDepartures + Lines.LeastAlone);
         _door.Release();
         await Task.WhenAll(reads);
         Assert.Equal((reads.Length, 0), (_network.Alone, _network.Trips));
-        Assert.InRange(_network.Connections, 1, Line.FewCalls + Lines.LeastAlone + 2);
+        Assert.InRange(_network.Connections, 1, Line.MaxDepartures + Lines.LeastAlone + 2);
 
         _network.OnTrip = null;
         ObjectKey[] keys = [.. Enumerable.Range(0, 20).Select(i => new ObjectKey(_bucket, $"k{i}"))];
@@ -41,12 +41,12 @@ public sealed partial class TripTests
     }
 
     [Theory]
-    [InlineData(404)]
-    [InlineData(413)]
-    [InlineData(429)]
-    public async Task The_calls_of_a_trip_that_is_refused_as_a_whole_are_each_sent_once_more_alone(int status)
+    [InlineData(404, "text/html")]
+    [InlineData(413, "text/html")]
+    [InlineData(429, "application/problem+json")]
+    public async Task The_calls_of_a_trip_that_is_refused_as_a_whole_are_each_sent_once_more_alone(int status, string type)
     {
-        FailTrips(_ => Task.FromResult(new HttpResponseMessage((HttpStatusCode)status)));
+        FailTrips(_ => Task.FromResult(new HttpResponseMessage((HttpStatusCode)status) { Content = new StringContent("{}", null, type) }));
         await OccupyAsync();
         var puts = await Task.WhenAll(StartTogether(i => _client.PutAsync(_bucket, $"k{i}", Bytes(i))));
         Assert.Equal((1, Line.FewCalls + puts.Length), (_network.Trips, _door.Arrived.Count));
@@ -84,6 +84,42 @@ public sealed partial class TripTests
             failures.Where(static (_, i) => i % 2 == 1),
             static failure => Assert.Equal(FailureOutcome.Unknown, Assert.IsType<KvException>(failure).Outcome));
         Assert.Equal(failures.Length / 2, _door.Arrived.Count(static call => call.Key.StartsWith("put", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task Puts_are_not_sent_again_if_a_proxy_refuses_the_answer_to_their_trip()
+    {
+        FailTrips(static async send =>
+        {
+            await (await send()).Content.LoadIntoBufferAsync();
+            return new HttpResponseMessage(HttpStatusCode.Forbidden);
+        });
+        await OccupyAsync();
+        var failures = await Task.WhenAll(
+            StartTogether(i => Assert.ThrowsAsync<KvException>(() => _client.PutAsync(_bucket, $"k{i}", Bytes(i)))));
+        Assert.All(failures, static failure => Assert.Equal(FailureOutcome.Unknown, failure.Outcome));
+        Assert.Equal(Line.FewCalls + failures.Length, _door.Arrived.Count);
+    }
+
+    [Fact]
+    public async Task A_put_whose_time_ends_while_it_waits_for_a_trip_is_certainly_not_done()
+    {
+        _client = Client(static options => options with { MaxRetries = 0 });
+        await OccupyAsync();
+        HoldTheQuestion();
+        var hurried = new KvPutOptions { Timeout = TimeSpan.FromMilliseconds(10) };
+        var failure = await Assert.ThrowsAsync<KvException>(() => _client.PutAsync(_bucket, "late", default, hurried));
+        Assert.Equal((KvCodes.ClusterUnavailable, FailureOutcome.NotDone), (failure.Code, failure.Outcome));
+    }
+
+    [Fact]
+    public async Task A_put_that_is_under_way_when_its_client_is_disposed_has_an_unknown_outcome()
+    {
+        _client = Client(static options => options with { MaxRetries = 0 });
+        var put = _client.PutAsync(_bucket, "slow", default);
+        await _door.UntilArrivedAsync(1);
+        await _client.DisposeAsync();
+        Assert.Equal(FailureOutcome.Unknown, (await Assert.ThrowsAsync<KvException>(() => put)).Outcome);
     }
 
     [Fact]
