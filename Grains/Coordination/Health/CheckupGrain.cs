@@ -121,7 +121,8 @@ internal sealed class CheckupGrain(
             foreach (var former in _neighbors.All) peers.CallsTo(former.Node).IsSlow = false;
             _neighbors.Follow(peers.Nodes.Names.Where(IsProbed));
             foreach (var neighbor in _neighbors.All) peers.CallsTo(neighbor.Node).IsSlow = _neighbors.IsSlow(neighbor);
-            _diagnosis.EndPeriod(Now, own, [.. _neighbors.All.Select(static neighbor => neighbor.Vitals).OfType<Vitals>()]);
+            Vitals[] others = [.. _neighbors.All.Select(static neighbor => neighbor.Vitals).OfType<Vitals>()];
+            _diagnosis.EndPeriod(Now, own, others, _vitals.WasCompiling);
         }
 
         if (_diagnosis.WantsDisk)

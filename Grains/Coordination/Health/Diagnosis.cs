@@ -63,7 +63,8 @@ internal sealed class Diagnosis(HealthOptions options)
     /// <param name="now">The time since the node's start.</param>
     /// <param name="own">The node's figures of this period.</param>
     /// <param name="others">The latest figures of the neighbors that answer.</param>
-    public void EndPeriod(TimeSpan now, Vitals own, IReadOnlyList<Vitals> others)
+    /// <param name="wasCompiling">Whether the node spent much of this period compiling its code.</param>
+    public void EndPeriod(TimeSpan now, Vitals own, IReadOnlyList<Vitals> others, bool wasCompiling = false)
     {
         var lenience = now < options.WarmUp ? WarmUpFactor : 1;
         // A hot key, a transfer or the compiler slows a node too. Its roles would take that load to the next node.
@@ -75,7 +76,8 @@ internal sealed class Diagnosis(HealthOptions options)
         var margin = hasMoreBytes ? Hang : options.DiskMargin * (hasMoreWork ? WarmUpFactor : lenience);
         JudgeDisk(Ailment.DiskWrites, own.Write, [.. others.Select(static other => other.Write)], margin);
         JudgeDisk(Ailment.DiskReads, own.Read, [.. others.Select(static other => other.Read)], margin);
-        if (hasMoreWork) _findings.Clear();
+        // On a machine whose cores are all busy, a node that compiles gets no more processor time than its neighbors.
+        if (hasMoreWork || (wasCompiling && Cause == Ailment.None)) _findings.Clear();
         JudgeNetwork(options.NetworkMargin * lenience);
         Decide(now);
         WantsDisk = own.Write > margin || own.Read > margin || Cause is Ailment.DiskWrites or Ailment.DiskReads;

@@ -1,3 +1,4 @@
+using System.Runtime;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Coordination.Health;
@@ -6,11 +7,16 @@ namespace OrleansKv.Coordination.Health;
 internal interface IProcessorTime
 {
     TimeSpan Used { get; }
+
+    /// <summary>The time that its threads have spent in the just-in-time compiler, including their waits for a processor.</summary>
+    TimeSpan Compiling { get; }
 }
 
 internal sealed class ProcessorTime : IProcessorTime
 {
     public TimeSpan Used => Environment.CpuUsage.TotalTime;
+
+    public TimeSpan Compiling => JitInfo.GetCompilationTime();
 }
 
 /// <summary>Measures the node's disk and processor time, period by period. Used in the turns of one grain.</summary>
@@ -22,12 +28,16 @@ internal sealed class OwnVitals(DiskMeter? disk, IProcessorTime processor, TimeP
     private readonly Queue<Vitals> _last = new();
     private long _began = time.GetTimestamp();
     private TimeSpan _used = processor.Used;
+    private TimeSpan _compiling = processor.Compiling;
     private TimeSpan _pause;
 
     public TimeSpan PeriodAge => time.GetElapsedTime(_began);
 
     /// <summary>The last period's figures.</summary>
     public Vitals Latest { get; private set; }
+
+    /// <summary>Whether the compiler ran for over a quarter of the last period.</summary>
+    public bool WasCompiling { get; private set; }
 
     /// <summary>What a neighbor compares itself with. It includes the period under way.</summary>
     public Vitals Show()
@@ -48,6 +58,8 @@ internal sealed class OwnVitals(DiskMeter? disk, IProcessorTime processor, TimeP
         var (length, used, pause) = (PeriodAge, processor.Used, _pause);
         var (writes, reads) = disk is null ? default : (disk.Writes.Take(), disk.Reads.Take());
         Latest = new(writes.Latency, reads.Latency, (writes.Bytes + reads.Bytes) / length.TotalSeconds, (used - _used) / length);
+        var compiling = processor.Compiling;
+        (WasCompiling, _compiling) = (compiling - _compiling > length / 4, compiling);
         (_began, _used, _pause) = (time.GetTimestamp(), used, TimeSpan.Zero);
         if (_last.Count == Shown) _last.Dequeue();
         _last.Enqueue(Latest);

@@ -146,6 +146,25 @@ public sealed class DiagnosisTests
     }
 
     [Fact]
+    public void Compiling_excuses_the_stalls_of_a_well_node_and_heals_no_sick_one()
+    {
+        StallWhileCompiling();
+        Assert.Equal(Ailment.None, _diagnosis.Cause);
+        Answer(10, Both, 1, 1, 100, 300);
+        StallWhileCompiling();
+        Assert.Equal(Ailment.Stalls, _diagnosis.Cause);
+
+        void StallWhileCompiling()
+        {
+            for (var i = 0; i < 100; i++)
+            {
+                Hear(Both, 1, 1, 1, 1, 100, 300);
+                _diagnosis.EndPeriod(_now += Options.Period, Fast, [Fast, Fast], wasCompiling: true);
+            }
+        }
+    }
+
+    [Fact]
     public void Load_does_not_heal_a_sick_node()
     {
         Pass(3, Disk(100));

@@ -14,6 +14,20 @@ public sealed class OwnVitalsTests : IProcessorTime
 
     public TimeSpan Used { get; private set; }
 
+    public TimeSpan Compiling { get; private set; }
+
+    [Fact]
+    public void A_node_counts_as_compiling_only_in_a_period_of_which_that_took_over_a_quarter()
+    {
+        foreach (var (milliseconds, counts) in new[] { (900, true), (200, false), (300, true), (0, false) })
+        {
+            _time.Advance(TimeSpan.FromSeconds(1));
+            Compiling += TimeSpan.FromMilliseconds(milliseconds);
+            _vitals.EndPeriod();
+            Assert.Equal(counts, _vitals.WasCompiling);
+        }
+    }
+
     [Fact]
     public void An_idle_disk_has_no_latency()
     {

@@ -6,4 +6,6 @@ namespace OrleansKv.Simulation.World;
 internal sealed class NoProcessorTime : IProcessorTime
 {
     public TimeSpan Used => TimeSpan.Zero;
+
+    public TimeSpan Compiling => TimeSpan.Zero;
 }
