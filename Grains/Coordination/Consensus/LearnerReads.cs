@@ -11,6 +11,7 @@
 using System.Collections.Concurrent;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Redis.Commands;
+using OrleansKv.Topology.Membership;
 using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Coordination.Consensus;
@@ -73,7 +74,8 @@ internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers 
     }
 
     /// <summary>Gossip takes seconds to notice a dead or frozen node.</summary>
-    private Predicate<ReplicaReference> IsLateOrDown => field ??= home => home.Calls.WasLate(peers.Time) || !links.IsUp(home.Node);
+    private Predicate<ReplicaReference> IsLateOrDown => field ??= home =>
+        home.Calls.WasLate(peers.Time) || !links.IsUp(home.Node) || peers.StandingOf(home.Node).IsLate();
 
     /// <summary>A replica that is slower than usual is not waited for. The proposer asks all, and takes the fastest.</summary>
     private void Ask(ReplicaReference home, ConsensusRequest request, Round round, DateTimeOffset deadline)
