@@ -64,6 +64,8 @@ internal static class BulkReads
 
                 var isCheap = IsCheap(keys[index]);
                 if (!isCheap && TryQuit()) return;
+                // A reader that stays is one of the first, and may grow again as they did.
+                if (!isCheap) steps = Steps;
                 if (isCheap && steps > 0 && outcomes[index].Error is null) break;
             }
 
