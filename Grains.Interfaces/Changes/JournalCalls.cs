@@ -80,6 +80,22 @@ internal readonly record struct WantedKey([property: Id(0)] string Key, [propert
 /// <param name="Reply">The replica's answer.</param>
 /// <param name="Entry">The key's last entry that any reader has asked for; the default if the node remembers none.</param>
 /// <param name="Stamp">That entry's stamp.</param>
+/// <param name="Vote">What the record of a linearizable key counts for.</param>
 [GenerateSerializer, Immutable, Alias("kv.HeldState")]
 internal readonly record struct HeldState(
-    [property: Id(0)] ReadReply Reply, [property: Id(1)] JournalPosition Entry, [property: Id(2)] uint Stamp);
+    [property: Id(0)] ReadReply Reply, [property: Id(1)] JournalPosition Entry, [property: Id(2)] uint Stamp,
+    [property: Id(3)] VoteKind Vote = VoteKind.Accepted);
+
+/// <summary>What a learner may conclude from an acceptor's record.</summary>
+[GenerateSerializer, Alias("kv.VoteKind")]
+internal enum VoteKind
+{
+    /// <summary>It counts toward a quorum.</summary>
+    Accepted,
+
+    /// <summary>Repair may have brought it after a later proposer had asked for the key.</summary>
+    MayBeCopy,
+
+    /// <summary>The same, and that proposer may be this node's own.</summary>
+    Contested,
+}

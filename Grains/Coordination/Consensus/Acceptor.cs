@@ -103,6 +103,9 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         return Replica.Reads.TryRead(request.Key, request.RingVersion) is { } read ? VoteOf(request, state, read, isSent) : null;
     }
 
+    /// <summary>Whether a record that was read before this call is known to be a vote (invariant 7). On any thread.</summary>
+    public bool IsVote(string bucket, long ballot) => _buckets.TryGetValue(bucket, out var state) && state.IsLoaded && state.IsVote(ballot);
+
     /// <summary>Raises the floor, so that a record may be forgotten. False if the store did not take that.</summary>
     public async Task<bool> RaiseFloorAsync(string bucket, long ballot) =>
         await RaiseAsync(StateOf(bucket).Floor, ballot) == WriteStatus.Stored;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using OrleansKv.Admission.Memory;
+using OrleansKv.Changes;
 using OrleansKv.Coordination.Quorums;
 
 namespace OrleansKv.Coordination.Consensus;
@@ -47,6 +48,9 @@ internal sealed class ConsensusCalls(Peers peers, NodeLinks links, ILogger<Conse
     /// <summary>This node's answer to its own quorum read; null where that takes a call.</summary>
     public ConsensusReply? TryLearn(ConsensusRequest request) =>
         _ranges.TryGetValue(request.Range, out var range) ? range.Acceptor.TryLearn(request, isSent: false) : null;
+
+    /// <inheritdoc cref="RangeConsensus.JudgeAsync"/>
+    public ValueTask<VoteKind> JudgeAsync(int range, ObjectKey key, long ballot) => _ranges[range].JudgeAsync(key, ballot);
 
     /// <summary>Takes a step in the replica's turns, and replies from there. Most quorum reads need no turn.</summary>
     public async Task ServeAsync(NodeLink caller, long id, ConsensusRequest request)

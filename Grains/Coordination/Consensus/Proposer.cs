@@ -47,6 +47,8 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
 
     private TimeSpan Elapsed => _time.GetElapsedTime(0);
 
+    public bool HasRound(string key) => _queues.ContainsKey(key);
+
     public Task<ConsensusReply> ProposeAsync(ConsensusRequest request)
     {
         if (range.Acceptor.Abstain(request) is { } refusal) return Task.FromResult(refusal);

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using OrleansKv.Changes;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Redis.Commands.Scripts;
 
@@ -15,6 +16,20 @@ internal sealed record RangeConsensus(
     /// <summary>For the replica's turns.</summary>
     public ValueTask<ConsensusReply> ServeAsync(ConsensusRequest request) =>
         request.Step == ConsensusStep.Propose ? new(ProposerOf(request.Key.Bucket).ProposeAsync(request)) : Acceptor.VoteAsync(request);
+
+    /// <summary>Judges a record that was read before this call. On any thread.</summary>
+    public async ValueTask<VoteKind> JudgeAsync(ObjectKey key, long ballot)
+    {
+        if (Acceptor.IsVote(key.Bucket, ballot)) return VoteKind.Accepted;
+        await Turns;
+        // The own accept of a round that has failed may still be on its way to the disk.
+        if (_proposers.GetValueOrDefault(key.Bucket)?.HasRound(key.Key) == true || Acceptor.Replica.InFlight.Contains(key))
+            return VoteKind.Contested;
+        // A round may have ended since the read. A proposer's own acceptor has all that it has proposed.
+        var held = Acceptor.Replica.Reads.FindBallot(key)
+            ?? RegisterRecords.BallotOf(await Acceptor.Replica.ReadRegisterAsync(key) ?? VersionSet.Empty);
+        return held == ballot ? VoteKind.MayBeCopy : VoteKind.Contested;
+    }
 
     private Proposer ProposerOf(string bucket) =>
         CollectionsMarshal.GetValueRefOrAddDefault(_proposers, bucket, out _) ??= new Proposer(

@@ -57,10 +57,23 @@ internal sealed class KeyState(ObjectKey key, int range, RingSnapshot ring, int 
     public bool IsChosen =>
         Set.IsRegister() && Learner.IsChosen(Votes, Learner.QuorumOf(n, ring.LayoutOf(range).ReadList.Length), ring.Moves(range));
 
-    private int Votes => Voters.Count(reply => RegisterRecords.BallotOf(reply.Set ?? VersionSet.Empty) == RegisterRecords.BallotOf(Set));
+    /// <summary>
+    /// A copy counts only if all home replicas have the record and none contests it. Every proposer is one of them, so then none has
+    /// missed the record.
+    /// </summary>
+    private int Votes
+    {
+        get
+        {
+            var ballot = RegisterRecords.BallotOf(Set);
+            var holders = Voters.Where(held => RegisterRecords.BallotOf(held.Reply.Set ?? VersionSet.Empty) == ballot).ToList();
+            var isEverywhere = holders.Count(static held => held.Vote != VoteKind.Contested) == Homes.Length;
+            return isEverywhere ? holders.Count : holders.Count(static held => held.Vote == VoteKind.Accepted);
+        }
+    }
 
-    private IEnumerable<ReadReply> Voters => AtHome.Select(static answer => answer.Held.Reply)
-        .Where(reply => reply.Status != ReadStatus.Corrupt && reply.CompleteUpTo >= Homes.Length && !reply.IsUnsure);
+    private IEnumerable<HeldState> Voters => AtHome.Select(static answer => answer.Held)
+        .Where(held => held.Reply is { Status: not ReadStatus.Corrupt, IsUnsure: false } && held.Reply.CompleteUpTo >= Homes.Length);
 
     public bool HasAnswered(string node) => Answers.Exists(answer => answer.Node == node);
 

@@ -63,7 +63,7 @@ internal sealed class LatestStates(Peers peers, JournalCalls calls, VersioningOp
     private bool IsDuplicate(FeedQuery query, KeyState key, FeedCursor cursor, long at)
     {
         var (stamp, beforeStart) = (JournalEntry.Of(key.Key, key.Set, peers.Deletions.CutoffOf(key.Key), at).Stamp, 0);
-        foreach (var (node, (_, entry, served)) in key.AtHome)
+        foreach (var (node, (_, entry, served, _)) in key.AtHome)
         {
             var (position, deliveredAfter, isStart, _) = cursor.Of(node);
             if (served != stamp || entry.Run == 0 || entry.Run != position.Run || entry.Number > position.Number) continue;

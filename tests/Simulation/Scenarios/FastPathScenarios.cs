@@ -1,4 +1,8 @@
+using System.Text;
+using OrleansKv.Changes;
 using OrleansKv.Coordination.Consensus;
+using OrleansKv.Simulation.Changes;
+using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
 using static OrleansKv.Simulation.Scenarios.Stage;
@@ -15,7 +19,8 @@ internal static class FastPathScenarios
 
     public static ImmutableArray<DirectedScenario> All { get; } =
     [
-        new("copied-vote", CopiedVoteAsync, PlantedBug.CopyCountsAsVote),
+        new("copied-vote", stage => CopiedVoteAsync(stage, ReadAsync), PlantedBug.CopyCountsAsVote),
+        new("copied-change", CopiedChangeAsync, PlantedBug.CopyCountsAsVote),
         new("racing-minters", RacingMintersAsync, PlantedBug.OtherRecordReplaced)
         {
             Adjust = static plan => plan with { Buckets = plan.Buckets.Add(Bucket, Plain) },
@@ -26,7 +31,7 @@ internal static class FastPathScenarios
     /// Only A has accepted a write. B wins a term with C, misses that write, and fails after its own accept. Repair then copies the write
     /// to C. So a majority holds it, but B's record will replace it. B's steps are delivered by hand, so that it fails between two.
     /// </summary>
-    private static async Task CopiedVoteAsync(Stage stage)
+    private static async Task CopiedVoteAsync(Stage stage, Func<Stage, Task<string?>> readAtC)
     {
         await stage.PauseRepairAsync();
         await stage.DoAsync(stage.A, Put("first"));
@@ -48,7 +53,7 @@ internal static class FastPathScenarios
 
         stage.Isolate(stage.B);
         await stage.PassAsync(8);
-        var seen = (await stage.DoAsync(stage.C, Read)).Value;
+        var seen = await readAtC(stage);
         stage.Isolate(stage.A);
         await stage.PassAsync(8);
         stage.Expect(seen == "half", "the read found no majority that holds the write");
@@ -60,6 +65,30 @@ internal static class FastPathScenarios
         {
             var reply = await node.Process!.Run(() => node.Service<ConsensusCalls>().CallAsync(node.Name, step, TimeSpan.FromSeconds(1)));
             stage.Expect(reply.Status == ConsensusStatus.Ok, $"{node.Name} refused the {step.Step}: {reply.Status}");
+        }
+    }
+
+    private static async Task<string?> ReadAsync(Stage stage) => (await stage.DoAsync(stage.C, Read)).Value;
+
+    /// <summary>The same trap for a reader of the change feed.</summary>
+    private static async Task CopiedChangeAsync(Stage stage)
+    {
+        var properties = RegisterSender.Properties(3) with { Changes = true };
+        var put = await stage.A.Process!.Run(() => stage.A.Coordinator.PutBucketAsync(Key.Bucket, properties, default).AsTask());
+        stage.Expect(put.Error is null, "the bucket got no feed");
+        await CopiedVoteAsync(stage, ReadFeedAsync);
+
+        static async Task<string?> ReadFeedAsync(Stage stage)
+        {
+            var (request, feed) = (new ChangesRequest(WithValues: true), MirrorWorkload.GrainOf(stage.C));
+            for (var attempt = 0; attempt < 20; attempt++)
+            {
+                var page = await stage.C.Process!.Run(() => feed.ReadAsync(Key.Bucket, request, default).AsTask());
+                if (page is { Error: null, Changes: [var change] }) return Encoding.UTF8.GetString(change.Versions[0].Value.AsSpan());
+                request = request with { Since = page.Next ?? request.Since };
+            }
+
+            return null;
         }
     }
 

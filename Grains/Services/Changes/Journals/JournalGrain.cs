@@ -2,6 +2,7 @@ using System.Buffers;
 using OrleansKv.Admission.Memory;
 using OrleansKv.Changes;
 using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
 using OrleansKv.Storage;
@@ -12,7 +13,7 @@ namespace OrleansKv.Services.Changes.Journals;
 /// <summary>Serves and trims a node's journals, and numbers the keys that expire; pinned to the node.</summary>
 internal sealed class JournalGrain(
     NodeJournals journals, JournalStore store, BucketLookup buckets, Peers peers, RangeCompleteness completeness, ChangesOptions options,
-    INodeStore nodeStore, NodeHistory history, ILogger<JournalGrain> logger) : PinnedGrain, IJournalGrain
+    INodeStore nodeStore, NodeHistory history, ConsensusCalls consensus, ILogger<JournalGrain> logger) : PinnedGrain, IJournalGrain
 {
     /// <summary>Bound the work for one call, or for one journal in one tick.</summary>
     private const int MaxPages = 256, MaxReplyBytes = 128 << 10;
@@ -71,17 +72,17 @@ internal sealed class JournalGrain(
     {
         var (journal, began, bytes) = (journals.Find(request.Bucket), peers.Time.GetTimestamp(), 0L);
         var states = ImmutableArray.CreateBuilder<HeldState>();
-        var reads = new Queue<Task<ReadReply>>();
+        var reads = new Queue<Task<(ReadReply Reply, VoteKind Vote)>>();
         foreach (var wanted in request.Keys)
         {
             while (reads.Count < Math.Min(ReadsAtOnce, request.Keys.Length - states.Count))
-                reads.Enqueue(ReadAsync(request.Bucket, request.Keys[states.Count + reads.Count]));
-            var reply = await reads.Dequeue();
+                reads.Enqueue(ReadWithVoteAsync(request.Bucket, request.Keys[states.Count + reads.Count]));
+            var (reply, vote) = await reads.Dequeue();
             if (reply.Status == ReadStatus.Corrupt) journal?.Doubt();
             if (reply.Set?.HasIntent() == true) reply = reply with { Set = reply.Set.WithoutIntent() };
             if (!request.WithValues && reply.Set is { } set) reply = reply with { Set = WithoutValues(set) };
             var (entry, stamp) = journal is null ? default : _served.Find(journal, wanted.Key);
-            states.Add(new HeldState(reply, entry, stamp));
+            states.Add(new HeldState(reply, entry, stamp, vote));
             bytes += ExchangeSize.Of((request.Bucket, wanted.Key), reply.Set ?? VersionSet.Empty);
             if (bytes >= request.MaxBytes || peers.Time.GetElapsedTime(began) > peers.Options.ReplicaTimeout / 4) break;
         }
@@ -96,6 +97,13 @@ internal sealed class JournalGrain(
 
     private async Task<ReadReply> ReadAsync(string bucket, WantedKey key) =>
         await (await peers.OpenOwnAsync(key.Range)).ReadAsync((bucket, key.Key), key.RingVersion);
+
+    private async Task<(ReadReply Reply, VoteKind Vote)> ReadWithVoteAsync(string bucket, WantedKey key)
+    {
+        var reply = await ReadAsync(bucket, key);
+        if (reply.Set is not { } set || !set.IsRegister()) return (reply, VoteKind.Accepted);
+        return (reply, await consensus.JudgeAsync(key.Range, (bucket, key.Key), RegisterRecords.BallotOf(set)));
+    }
 
     private async ValueTask WaitAsync(Journal journal, long past, TimeSpan wait)
     {
