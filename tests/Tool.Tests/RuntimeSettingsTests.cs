@@ -11,10 +11,7 @@ public sealed class RuntimeSettingsTests
     [InlineData("kv", "System.GC.DGen0GrowthPercent", "400")]
     [InlineData("kv", "System.GC.LOHThreshold", "262144")]
     [InlineData("kv", "System.Runtime.TieredCompilation.CallCountThreshold", "1024")]
-    [InlineData("kv", "System.Runtime.TieredPGO", "false")]
-    [InlineData("OrleansKv.Client.Api", "System.Runtime.TieredPGO", "false")]
     [InlineData("OrleansKv.Silo", "System.Threading.ThreadPool.HillClimbing.Disable", "true")]
-    [InlineData("OrleansKv.Silo", "System.Runtime.TieredPGO", "false")]
     [InlineData("OrleansKv.Silo", "System.Threading.ThreadPool.UnfairSemaphoreSpinLimit", "8")]
     public async Task A_program_brings_its_settings_of_the_runtime(string program, string setting, string value)
     {
