@@ -65,13 +65,10 @@ internal sealed class LocalCoordinators(UpCluster cluster) : ICoordinators
     private async ValueTask<TResult> RunAsync<TRequest, TResult>(
         uint place, bool mayRepeat, TRequest request, Func<LocalNode, TRequest, CancellationToken, ValueTask<TResult>> send, CancellationToken cancellationToken)
     {
-        // Background work must not give way to a request that only waits.
-        var load = request is ChangesRequest { Wait.Ticks: > 0 } ? null : cluster.Load;
         for (var isRepeat = false; ; place++, isRepeat = true)
         {
             var node = cluster.EntryFrom(place) ?? throw new ClusterUnavailableException("No node is running.", null);
             Task<TResult>? answer = null;
-            load?.Begin();
             try
             {
                 answer = send(node, isRepeat ? Repeats.Of(request) : request, cancellationToken).AsTask();
@@ -84,10 +81,6 @@ internal sealed class LocalCoordinators(UpCluster cluster) : ICoordinators
                 _ = answer?.ContinueWith(
                     static call => call.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
                 cancellationToken.ThrowIfCancellationRequested();
-            }
-            finally
-            {
-                load?.End();
             }
 
             if (!mayRepeat) throw new ClusterUnavailableException("The node that ran the request was killed.", null);

@@ -10,7 +10,6 @@ using OrleansKv.Hosting;
 using OrleansKv.Node.Hosting;
 using OrleansKv.Node.Seeds;
 using OrleansKv.Node.Stores;
-using OrleansKv.Primitives.Pacing;
 using OrleansKv.Redis.Listener.Hosting;
 using OrleansKv.Storage.Files;
 using OrleansKv.Topology.Ring;
@@ -28,15 +27,14 @@ internal sealed class LocalNode : IRunningNode
     private volatile bool _isSilent;
 
     private LocalNode(
-        UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, MemoryLinks links,
-        (ProcessLoad Load, AdmissionControl Admission) process)
+        UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, MemoryLinks links, AdmissionControl admission)
     {
         _directory = new KillableDirectory(new SystemStoreDirectory(store.DirectoryOf(node.Name)));
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         // Of a node that was killed nothing is heard, as of a process.
         UpLogging.Configure(builder.Logging, () => _isSilent);
         builder.Services.AddSingleton<IHostLifetime, LedLifetime>();
-        builder.Services.AddSingleton(process.Load).AddSingleton(process.Admission);
+        builder.Services.AddSingleton(admission);
         builder.UseOrleans(silo =>
         {
             NodeSilo.Configure(
@@ -81,10 +79,10 @@ internal sealed class LocalNode : IRunningNode
     public RedisListener? Listener { get; private set; }
 
     public static async Task<IRunningNode> StartAsync(
-        UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, MemoryLinks links,
-        (ProcessLoad Load, AdmissionControl Admission) process, CancellationToken cancellationToken)
+        UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, MemoryLinks links, AdmissionControl admission,
+        CancellationToken cancellationToken)
     {
-        var started = new LocalNode(node, options, store, seeds, links, process);
+        var started = new LocalNode(node, options, store, seeds, links, admission);
         try
         {
             await started._host.StartAsync(cancellationToken);

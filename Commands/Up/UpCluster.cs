@@ -9,7 +9,6 @@ using OrleansKv.Hosting;
 using OrleansKv.Node.Hosting;
 using OrleansKv.Node.Seeds;
 using OrleansKv.Node.Stores;
-using OrleansKv.Primitives.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Seeds;
@@ -65,9 +64,6 @@ internal sealed partial class UpCluster : IAsyncDisposable
     /// <summary>What the nodes run on, for people.</summary>
     public string Engine =>
         $"Microsoft Orleans {typeof(Grain).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split(" ")[0].TrimEnd('.')}, {(HasFaults ? "a process for each node" : "all nodes in this process")}";
-
-    /// <summary>The requests that the front door has handed to nodes in this process.</summary>
-    public ProcessLoad Load { get; } = new();
 
     /// <summary>One for the front door and all nodes in this process, which share its processors.</summary>
     public AdmissionControl Admission { get; }
@@ -198,7 +194,7 @@ internal sealed partial class UpCluster : IAsyncDisposable
         var seeds = SeedsOf(_nodes.Select(static each => each.Ports), _run);
         var running = node.Running = HasFaults
             ? await ChildNode.StartAsync(node, _options, _store, seeds, cancellationToken)
-            : await LocalNode.StartAsync(node, _options, _store, seeds, _links, (Load, Admission), cancellationToken);
+            : await LocalNode.StartAsync(node, _options, _store, seeds, _links, Admission, cancellationToken);
         running.Ring?.Became += ring => NoteRemoved(RemovedNode.AllOf(ring));
         _ = FollowAsync(node, running);
     }

@@ -4,6 +4,7 @@ using Orleans.Configuration;
 using Orleans.Storage;
 using OrleansKv.Client;
 using OrleansKv.Membership;
+using OrleansKv.Replicas;
 using OrleansKv.Testing;
 
 namespace OrleansKv.GrainStorage;
@@ -23,7 +24,7 @@ public sealed class QuorumTests
         {
             ConfigureSilo = (_, silo) => silo
                 .AddOrleansKvGrainStorageAsDefault(static options => options.AllowStrongBucket = true)
-                .AddIncomingGrainCallFilter(FilterAsync),
+                .InterceptReplicaCalls(FilterAsync),
         });
         await StorageCluster.MakeStrongAsync(cluster.Client);
         IGrainStorage StorageOf(string node) => cluster.ServicesOf(node).GetRequiredService<IGrainStorage>();
@@ -45,8 +46,6 @@ public sealed class QuorumTests
         Assert.Equal(2, read.State.Count);
     }
 
-    private Task FilterAsync(IIncomingGrainCallContext call) =>
-        _refusesCopies && call.MethodName.StartsWith("Merge", StringComparison.Ordinal)
-            ? throw new IOException("The replica takes no copy.")
-            : call.Invoke();
+    private Task FilterAsync(LinkMessage call) =>
+        _refusesCopies && call is StoreCall ? Task.FromException(new IOException("The replica takes no copy.")) : Task.CompletedTask;
 }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using OrleansKv.Admission.Memory;
 using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Coordination.Quorums;
@@ -7,14 +6,11 @@ namespace OrleansKv.Coordination.Quorums;
 /// <summary>This node's links, one to each node. The dispatcher is lazy because it uses them too. Safe on any thread.</summary>
 internal sealed class NodeLinks(
     OwnZone own, ActiveNodes nodes, IGrainFactory grains, Lazy<ICallDispatcher> dispatcher, CoordinationOptions options, TimeProvider time,
-    ReadyWork work, WorkUnderWay requests, Random random, ILogger<NodeLinks> logger, ProcessLoad? process = null)
+    ReadyWork work, Random random, ILogger<NodeLinks> logger)
 {
     private readonly ConcurrentDictionary<string, NodeLink> _links = new(StringComparer.Ordinal);
     private readonly Lock _lock = new();
     private readonly Random _random = new(random.Next());
-
-    /// <summary>How many client requests run on this node; in its whole process where that has several nodes.</summary>
-    public int RunningRequests => Math.Max(requests.Pieces, process?.Requests ?? 0);
 
     public long NextRandom()
     {

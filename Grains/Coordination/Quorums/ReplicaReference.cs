@@ -1,8 +1,8 @@
 namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>
-/// The way to call a replica, wherever it is. An active replica of this node is called directly. Another node's is called over the link
-/// when a batch pays. Any other call goes to the replica's grain. Safe on any thread.
+/// The way to call a replica, wherever it is. An active replica of this node is called directly. Another node's is called over the link,
+/// if that can carry the call. Any other call goes to the replica's grain. Safe on any thread.
 /// </summary>
 internal sealed class ReplicaReference(int range, string node, Peers peers)
 {
@@ -70,8 +70,8 @@ internal sealed class ReplicaReference(int range, string node, Peers peers)
     public Task<WriteReply> MintAsync(WriteCommand command, bool isOperation, TaskCompletionSource<WriteReply>? early)
     {
         if (Own is { } own) return own.MintAsync(command, isOperation, early);
-        // A grain call cannot reply twice.
-        if (UsesLink(evenAlone: early is not null)) return MintAsync(new MintCall(range, command, isOperation, early is not null), early);
+        if (UsesLink()) return MintAsync(new MintCall(range, command, isOperation, early is not null), early);
+        // A grain call cannot reply early.
         return (isOperation ? Grain.ApplyAsync(command) : Grain.WriteAsync(command)).AsTask();
     }
 
@@ -121,6 +121,5 @@ internal sealed class ReplicaReference(int range, string node, Peers peers)
         }
     }
 
-    /// <summary>A lone request has nothing to share a batch with, and a grain call costs it less.</summary>
-    private bool UsesLink(bool evenAlone = false) => !Link.IsOwn && (evenAlone || peers.Links.RunningRequests > 1) && Link.IsProven();
+    private bool UsesLink() => !Link.IsOwn && Link.IsProven();
 }

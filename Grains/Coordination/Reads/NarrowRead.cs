@@ -4,37 +4,45 @@ using OrleansKv.Topology.Ring;
 namespace OrleansKv.Coordination.Reads;
 
 /// <summary>
-/// One read that asks as many home replicas as must answer and no more: this node's own, and those of the others that lately answered soonest. Where one of them is late, fails or has a damaged value, a
-/// <see cref="QuorumRead"/> asks all; where they differ, one repairs what is stale, beside the answer. One read in so many asks all from the outset, and finds what the others do not see.
+/// One read that asks only as many home replicas as must answer: this node's own, and the fastest others. If one of them is late, fails or
+/// has a damaged value, a <see cref="QuorumRead"/> asks all. If they differ, one repairs what is stale, beside the answer.
 /// </summary>
 internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
 {
     private readonly Peers _peers = reader.Peers;
-
-    /// <summary>A read asks all replicas if its number, spread over 32 bits, is below this: one read in 32.</summary>
-    private const uint AllBelow = 1u << 27;
-
-    /// <summary>One read in 256, while <see cref="BusyFrom"/> requests or more are running: such a read costs more.</summary>
-    private const uint AllBelowWhenBusy = 1u << 24;
-    internal const int BusyFrom = 8;
-
     private readonly UInt128 _position = KeySpace.PositionOf(target.Key.Bucket, target.Key.Key);
 
-    /// <summary>
-    /// Returns what a quorum knows; null when all home replicas are to be asked. They are from the outset where one that would be asked has lately come back, or its latency is not known yet; and of large
-    /// values, one for the value and the others for digests, where this node's own replica cannot tell the others what it holds.
-    /// </summary>
+    /// <summary>Null for a replica that has not answered, or whose answer does not count. This node's own is the first.</summary>
+    private ReadReply?[] _replies = [];
+    private int _range;
+    private int _homes;
+    private bool _isFirstOwn;
+
+    /// <summary>The digest of what this node's own replica holds, if the others were told it.</summary>
+    private uint? _known;
+
     /// <param name="required">The replicas to ask; none if any quorum will do.</param>
-    public async ValueTask<VersionSet?> RunAsync(ImmutableArray<ReplicaReference> required)
+    public async Task<(RequestError? Error, VersionSet? Set)> RunAsync(ImmutableArray<ReplicaReference> required)
     {
-        var needed = target.R;
-        var turn = reader.NextRead();
-        var allBelow = _peers.Links.RunningRequests >= BusyFrom ? AllBelowWhenBusy : AllBelow;
-        // Spread by the golden ratio, so that it is not always the same keys of a client that reads some in turn.
-        if (needed.IsLocal || turn * 2_654_435_769 < allBelow) return null;
-        var table = _peers.Replicas;
-        var range = KeySpace.RangeOf(_position, table.Ring.KeyRanges);
-        var homes = table.HomeReplicas(range, target.Bucket.N);
+        if (Begin(required) is var (answers, patience))
+        {
+            await answers.WaitAsync(patience, _peers.Time).ConfigureAwait(Turns.InTurn);
+            if ((answers.IsCompleted || await WaitLongerAsync(answers, patience)) && Join() is { } joined) return (null, joined);
+        }
+
+        return await QuorumRead.AskAllAsync(reader, target, required);
+    }
+
+    /// <summary>
+    /// Asks the replicas. Null if all are to be asked from the outset: in a sample, if one has lately come back or its latency is not known
+    /// yet, and for a large value of which this node has no digest.
+    /// </summary>
+    private (Task Answers, TimeSpan Patience)? Begin(ImmutableArray<ReplicaReference> required)
+    {
+        var (needed, turn, table) = (target.R, reader.NextRead(), _peers.Replicas);
+        if (needed.IsLocal || reader.IsSample(turn)) return null;
+        _range = KeySpace.RangeOf(_position, table.Ring.KeyRanges);
+        var homes = table.HomeReplicas(_range, target.Bucket.N);
         if (needed.Count >= homes.Length) return null;
         var asked = required.IsEmpty
             ? NearestReplicas.Choose(_peers, homes, needed.Count, turn)
@@ -42,52 +50,44 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
         var isLarge = reader.ValueSizes.Find(_position) >= _peers.Options.DigestReadFromBytes;
         if (PatienceWith(asked, table.MayMissWrites(target), isLarge) is not { } patience
             || patience >= Waits.Replica(_peers, target.Deadline)) return null;
-        // What this node's own replica holds, the others need not read and send too. Two different sets may share a digest, if rarely, so that a
-        // strict read does without.
-        var known = target.IsSloppy && asked[0].Node == _peers.Node ? _peers.OwnReplicas.FindDigest(range, target.Key) : null;
-        if (known is null && isLarge) return null;
+        (_homes, _isFirstOwn) = (homes.Length, asked[0].Node == _peers.Node);
+        // The others need not send what this node has. Two different sets may share a digest, if rarely, so a strict read does without.
+        _known = target.IsSloppy && _isFirstOwn ? _peers.OwnReplicas.FindDigest(_range, target.Key) : null;
+        if (_known is null && isLarge) return null;
 
         reader.Hedges.Earn();
-        var ringVersion = table.Ring.VersionOf(range);
-        var calls = new Task<ReadReply?>[asked.Length];
-        // The others are asked first, and answer while this node's own one reads.
-        for (var i = calls.Length - 1; i >= 0; i--) calls[i] = AskAsync(asked[i], ringVersion, i == 0 ? null : known);
-        // This node's own replica is the first, and has mostly answered by now.
-        Task all = calls is [{ IsCompleted: true }, var other] ? other : Task.WhenAll(calls);
-        await all.WaitAsync(patience, _peers.Time).ConfigureAwait(Turns.InTurn);
-        // Longer than usual only when hedges have used up their share.
-        if (!all.IsCompleted)
-        {
-            var more = Waits.Replica(_peers, target.Deadline) - patience;
-            if (reader.Hedges.TrySpend() || !await Waits.EndsWithinAsync(all, more, _peers.Time)) return null;
-        }
-
-        var replies = new ReadReply?[calls.Length];
-        for (var i = 0; i < replies.Length; i++) replies[i] = await calls[i];
-        // What it held may be damaged, or written over, since: then the others hold what it no longer does.
-        if (replies.Any(static reply => reply?.Status == ReadStatus.Same) && _peers.OwnReplicas.FindDigest(range, target.Key) != known)
-            return null;
-        return Join(replies, homes.Length, isFirstOwn: asked[0].Node == _peers.Node);
+        _replies = new ReadReply?[asked.Length];
+        var (ringVersion, calls) = (table.Ring.VersionOf(_range), new Task[asked.Length]);
+        // The others are asked first, and answer while this node's own one reads. That one has mostly answered by the end of the loop.
+        for (var i = calls.Length - 1; i >= 0; i--) calls[i] = AskAsync(i, asked[i], ringVersion);
+        return (calls is [{ IsCompleted: true }, var other] ? other : Task.WhenAll(calls), patience);
     }
 
-    /// <summary>What the replies come to; null when one of them does not count. Where they differ, what is stale is repaired beside the answer.</summary>
-    private VersionSet? Join(ReadReply?[] replies, int homes, bool isFirstOwn)
+    /// <summary>A replica gets more than its usual time only when hedges have used up their share.</summary>
+    private async ValueTask<bool> WaitLongerAsync(Task answers, TimeSpan waited) =>
+        !reader.Hedges.TrySpend() && await Waits.EndsWithinAsync(answers, Waits.Replica(_peers, target.Deadline) - waited, _peers.Time);
+
+    /// <summary>What the replies come to; null when one of them does not count. What is stale is repaired beside the answer.</summary>
+    private VersionSet? Join()
     {
-        var answers = new ReadAnswers(replies.Length, target.Bucket.Conflict);
-        for (var i = 0; i < replies.Length; i++)
+        // What this node held may be damaged or overwritten by now. The others then hold what it no longer does.
+        if (Array.Exists(_replies, static reply => reply?.Status == ReadStatus.Same)
+            && _peers.OwnReplicas.FindDigest(_range, target.Key) != _known) return null;
+        var answers = new ReadAnswers(_replies.Length, target.Bucket.Conflict);
+        for (var i = 0; i < _replies.Length; i++)
         {
-            if (replies[i] is not { Status: ReadStatus.Found or ReadStatus.Missing or ReadStatus.Same } reply || (!target.IsSloppy && reply.CompleteUpTo < homes)) return null;
-            // This node's own replica is the first.
-            var set = (reply.Status == ReadStatus.Same ? replies[0]! : reply).Set ?? VersionSet.Empty;
+            if (_replies[i] is not { Status: ReadStatus.Found or ReadStatus.Missing or ReadStatus.Same } reply) return null;
+            if (!target.IsSloppy && reply.CompleteUpTo < _homes) return null;
+            var set = (reply.Status == ReadStatus.Same ? _replies[0]! : reply).Set ?? VersionSet.Empty;
             // This node's own replica has just checked its values, and they have not travelled since.
-            if ((i > 0 || !isFirstOwn) && !answers.Has(set) && !set.Verify()) return null;
+            if ((i > 0 || !_isFirstOwn) && !answers.Has(set) && !set.Verify()) return null;
             answers.Keep(i, set);
         }
 
         var joined = _peers.Deletions.Apply(target.Key, answers.Join());
-        if (Array.Exists(replies, static reply => reply!.IsUnsure) && joined.Live(_peers.Time.GetUtcNow()).IsEmpty) return null;
+        if (Array.Exists(_replies, static reply => reply!.IsUnsure) && joined.Live(_peers.Time.GetUtcNow()).IsEmpty) return null;
         reader.ValueSizes.Note(_position, joined.ValueBytes());
-        for (var i = 0; i < replies.Length; i++)
+        for (var i = 0; i < _replies.Length; i++)
         {
             if (ReferenceEquals(VersionSets.Sync(answers[i]!, joined, target.Bucket.Conflict), answers[i])) continue;
             // While it is being written, the others are about to get it.
@@ -113,21 +113,20 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
         return patience;
     }
 
-    /// <summary>Null when the replica fails: the read of all home replicas finds out what there is to say of it.</summary>
-    private async Task<ReadReply?> AskAsync(ReplicaReference home, long ringVersion, uint? known)
+    private async Task AskAsync(int place, ReplicaReference home, long ringVersion)
     {
         var started = _peers.Time.GetTimestamp();
         home.Calls.Unanswered.Begin(0);
         try
         {
-            var reply = await home.ReadAsync(target.Key, ringVersion, known);
+            var reply = await home.ReadAsync(target.Key, ringVersion, place == 0 ? null : _known);
             home.Calls.Latency(reply.Set?.ValueBytes() >= _peers.Options.DigestReadFromBytes).Record(_peers.Time.GetElapsedTime(started));
             _peers.NoteWait(target.Key, started, home.Node);
-            return target.Fits(reply) ? _peers.Deletions.Apply(target.Key, reply) : null;
+            if (target.Fits(reply)) _replies[place] = _peers.Deletions.Apply(target.Key, reply);
         }
         catch (Exception)
         {
-            return null;
+            // It has no reply. The read of all home replicas then reports the failure.
         }
         finally
         {

@@ -75,20 +75,24 @@ internal sealed partial class QuorumRead
     /// </summary>
     public bool MetIncomplete { get; private set; }
 
-    /// <summary>
-    /// Reads, and waits for the quorum. It retries until the deadline if too few home replicas have confirmed that the key is missing, or
-    /// if replicas are being refilled: a new node soon learns that it lacks nothing. If replicas have another ring, it retries under the
-    /// newer one.
-    /// </summary>
-    public static async Task<(RequestError? Error, VersionSet? Set)> RunAsync(
-        QuorumReader reader, DataTarget target, bool isForCondition = false)
+    /// <summary>Reads, and waits for the quorum.</summary>
+    public static Task<(RequestError? Error, VersionSet? Set)> RunAsync(QuorumReader reader, DataTarget target, bool isForCondition = false)
     {
-        var peers = reader.Peers;
-        var minters = isForCondition ? MintersOfOtherZones(peers, target) : [];
+        var minters = isForCondition ? MintersOfOtherZones(reader.Peers, target) : [];
         // A create needs nothing from the replica that checks its condition, so the other minters may be the whole quorum.
         var isNarrow = minters.IsEmpty || (target.IsCreate && minters.Length >= target.R.Count);
-        if (isNarrow && await new NarrowRead(reader, target).RunAsync(minters) is { } known) return (null, known);
-        var deadline = target.Deadline;
+        return isNarrow ? new NarrowRead(reader, target).RunAsync(minters) : AskAllAsync(reader, target, minters);
+    }
+
+    /// <summary>
+    /// Reads from all home replicas. It retries until the deadline if too few of them have confirmed that the key is missing, or if
+    /// replicas are being refilled: a new node soon learns that it lacks nothing. If replicas have another ring, it retries under the
+    /// newer one.
+    /// </summary>
+    public static async Task<(RequestError? Error, VersionSet? Set)> AskAllAsync(
+        QuorumReader reader, DataTarget target, ImmutableArray<ReplicaReference> minters)
+    {
+        var (peers, deadline) = (reader.Peers, target.Deadline);
         RequestError? missed = null;
         var haveKeepersSpoken = !target.IsSloppy;
         for (var wait = Retry.First; ; wait = Retry.After(wait))

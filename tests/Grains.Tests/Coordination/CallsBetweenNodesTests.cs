@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using OrleansKv.Admission.Memory;
 using OrleansKv.Cluster;
 using OrleansKv.Hosting;
 using OrleansKv.Replicas;
@@ -11,14 +10,10 @@ namespace OrleansKv.Coordination;
 public sealed class CallsBetweenNodesTests : IAsyncLifetime
 {
     private const string Entry = "Silo_0";
-    private const string Other = "Silo_1";
-    private const string Merge = nameof(IKeyRangeGrain.MergeAsync);
-    private static readonly ObjectKey[] Keys = [.. Enumerable.Range(0, 20).Select(static i => new ObjectKey("b", $"key-{i}"))];
 
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("calls-");
-    private readonly ConcurrentQueue<string> _calls = [];
+    private readonly ConcurrentQueue<object> _calls = [];
     private KvTestCluster _kv = null!;
-    private volatile bool _hasUsedLinks;
 
     public async Task InitializeAsync()
     {
@@ -41,7 +36,8 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
     public async Task A_write_takes_one_call_for_each_other_replica_and_a_read_one_for_each_other_that_must_answer()
     {
         var (key, _) = await _kv.FindKeyAsync(static homes => homes[0] == Entry);
-        Assert.Equal([Merge, Merge], await CallsOfAsync(() => _kv.PutAsync(key, "v", w: 3)));
+        var merges = await CallsOfAsync(() => _kv.PutAsync(key, "v", w: 3));
+        Assert.Equal([true, true], merges.Select(static call => call is StoreCall or MergeCommand));
         Assert.Equal(2, (await CallsOfAsync(() => _kv.GetAsync(key, r: 3))).Length);
         // The first reads, and one in 32, ask all replicas.
         await TakesAsync(1, () => _kv.GetAsync(key), "a read of two replicas");
@@ -55,18 +51,14 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_busy_node_sends_batches()
+    public async Task Even_a_lone_request_goes_over_the_links()
     {
-        _kv.ServiceOf<WorkUnderWay>(Entry).Begin(0);
-        var written = await Task.WhenAll(Keys.Select(key => _kv.PutAsync(key, key.Key, w: 3)));
-        Assert.All(written, static result => Assert.Null(result.Error));
+        var key = new ObjectKey("b", "k");
+        // A link is used once its node has answered a ping.
         await Eventually.TrueAsync(
-            async () =>
-            {
-                foreach (var key in Keys) Assert.Equal([key.Key], await _kv.ValuesAsync(key));
-                return _hasUsedLinks;
-            },
-            "links are used");
+            async () => await CallsOfAsync(() => _kv.GetAsync(key, r: 3)) is [ReadCall, ReadCall], "both links are used");
+        Assert.All(await CallsOfAsync(() => _kv.PutAsync(key, "v", w: 3)), static call => Assert.IsType<StoreCall>(call));
+        Assert.Equal(["v"], await _kv.ValuesAsync(key));
     }
 
     private Task TakesAsync(int calls, Func<Task> request, string what)
@@ -77,21 +69,26 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
             $"{what} takes {calls} calls, ten times in a row");
     }
 
-    private async Task<string[]> CallsOfAsync(Func<Task> request)
+    private async Task<object[]> CallsOfAsync(Func<Task> request)
     {
         _calls.Clear();
         await request();
         return [.. _calls];
     }
 
-    private async Task CountAsync(IOutgoingGrainCallContext context)
+    private Task CountAsync(IOutgoingGrainCallContext context)
     {
-        _hasUsedLinks |= context.Request.GetArgumentCount() > 0 && context.Request.GetArgument(0) is PackedBatch(var batch)
-            && batch.Messages.Any(static each => each.Message is ReadCall or StoreCall or MintCall);
+        var argument = context.Request.GetArgumentCount() > 0 ? context.Request.GetArgument(0) : null;
+        if (argument is PackedBatch(var batch))
+        {
+            foreach (var (_, message) in batch.Messages)
+                if (message is ReadCall { Key.Bucket: "b" } or StoreCall { Command.Key.Bucket: "b" } or MintCall) _calls.Enqueue(message);
+        }
+
         // The properties of buckets are read from replicas too, now and then.
         var isOfRequest = context.InterfaceMethod.DeclaringType == typeof(IKeyRangeGrain)
-            && context.Request.GetArgument(0) is ObjectKey { Bucket: "b" } or MergeCommand { Key.Bucket: "b" } or WriteCommand;
-        if (isOfRequest && KeyRangeId.Parse(context.TargetId.Key.ToString()!).Node != Entry) _calls.Enqueue(context.MethodName);
-        await context.Invoke();
+            && argument is ObjectKey { Bucket: "b" } or MergeCommand { Key.Bucket: "b" } or WriteCommand;
+        if (isOfRequest && KeyRangeId.Parse(context.TargetId.Key.ToString()!).Node != Entry) _calls.Enqueue(argument!);
+        return context.Invoke();
     }
 }

@@ -5,7 +5,6 @@ using OrleansKv.Coordination.Quorums;
 using OrleansKv.Coordination.Reads;
 using OrleansKv.Coordination.Writes;
 using OrleansKv.Membership;
-using OrleansKv.Primitives.Pacing;
 using OrleansKv.Primitives.Versioning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
@@ -45,9 +44,7 @@ internal sealed class FakeReplicas
         Homes = [.. order.Select(name => _replicas[name])];
         var own = new OwnZone(new RingMember(coordinator < 0 ? "elsewhere" : order[coordinator]));
         var active = new ActiveNodes(Membership);
-        Links = new NodeLinks(
-            own, active, grains, new(() => Dispatcher!), Options, Time, new(Work), Requests, new(1),
-            NullLogger<NodeLinks>.Instance, Process);
+        Links = new NodeLinks(own, active, grains, new(() => Dispatcher!), Options, Time, new(Work), new(1), NullLogger<NodeLinks>.Instance);
         Services = new Peers(ring, active, Beliefs = new(Suspected), own, new(), grains, Links, Options, Time);
         Reader = new QuorumReader(Services, ReadRepairs());
         Writer = new QuorumWriter(Services, Reader.Repair, new VersioningOptions());
@@ -70,8 +67,6 @@ internal sealed class FakeReplicas
     public CoordinationOptions Options { get; }
 
     public WorkUnderWay Requests { get; }
-
-    public ProcessLoad Process { get; } = new();
 
     public Peers Services { get; }
 

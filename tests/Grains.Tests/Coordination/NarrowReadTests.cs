@@ -41,8 +41,6 @@ public sealed class NarrowReadTests
     [InlineData(2)]
     public void Of_replicas_that_are_as_fast_the_one_is_asked_for_whose_node_a_batch_waits(int waiting)
     {
-        _replicas.Requests.Begin(0);
-        _replicas.Requests.Begin(0);
         _replicas.Links.To(_replicas.Homes[waiting].Node).Post(0, CallFailed.TimedOut);
         for (var i = 0; i < 6; i++) _ = Read();
         Assert.Equal((6, 0), (Asked()[waiting], Asked()[3 - waiting]));
@@ -147,16 +145,14 @@ public sealed class NarrowReadTests
     }
 
     [Theory]
-    [InlineData(NarrowRead.BusyFrom - 1, NarrowRead.BusyFrom - 1, 32)]
-    [InlineData(NarrowRead.BusyFrom, 0, 256)]
-    [InlineData(1, NarrowRead.BusyFrom, 256)]
-    public void One_read_in_32_asks_all_and_fewer_on_a_busy_node_or_in_a_busy_process(int requests, int ofProcess, int oneIn)
+    [InlineData(10, 32)]
+    [InlineData(0, 256)]
+    public void One_read_in_32_asks_all_and_fewer_on_a_busy_node(int millisecondsApart, int oneIn)
     {
-        for (var i = 0; i < requests; i++) _replicas.Requests.Begin(0);
-        for (var i = 0; i < ofProcess; i++) _replicas.Process.Begin();
         var wide = 0;
         for (var i = 0; i < 20 * oneIn; i++)
         {
+            _replicas.Time.Advance(TimeSpan.FromMilliseconds(millisecondsApart));
             var before = Asked().Sum();
             _ = Read();
             if (Asked().Sum() - before == 3) wide++;

@@ -230,10 +230,10 @@ public sealed class DifficultValueTests(DifficultValueTests.SmallLimits nodes) :
                 _stores.Add(store);
                 return store;
             },
-            configureSilo: (node, silo) => silo.AddIncomingGrainCallFilter(call =>
-                node == Failing && call.InterfaceMethod.Name is nameof(IKeyRangeGrain.ApplyAsync)
-                    ? throw new NotSupportedException("The operation fails.")
-                    : call.Invoke()),
+            configureSilo: (node, silo) => silo.InterceptReplicaCalls(call =>
+                node == Failing && call is MintCall { IsOperation: true }
+                    ? Task.FromException(new NotSupportedException("The operation fails."))
+                    : Task.CompletedTask),
             pausesAntiEntropy: true);
 
         public async Task DisposeAsync() => await Kv.DisposeAsync();

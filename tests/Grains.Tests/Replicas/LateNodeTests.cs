@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text;
-using OrleansKv.Admission.Memory;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
@@ -31,15 +30,11 @@ public sealed class LateNodeTests : IAsyncLifetime
         _kv = await KvTestCluster.StartAsync(
             3,
             static options => options with { Merges = [new ValueMergeTests.Union()] },
-            configureSilo: (node, silo) => silo.AddIncomingGrainCallFilter(async context =>
+            configureSilo: (node, silo) => silo.InterceptReplicaCalls(async call =>
             {
-                var isMerge = context.MethodName is nameof(IKeyRangeGrain.MergeAsync);
-                var isRead = context.InterfaceMethod.ReturnType == typeof(ValueTask<ReadReply>);
-                if ((node == Late && _isLate && isMerge) || (_holdsReads && isRead)) await _caughtUp.Task;
-                var isWrite = isMerge || context.MethodName is nameof(IKeyRangeGrain.WriteAsync);
-                if (node == First && _firstHangs && isWrite) await _caughtUp.Task;
-                if (_failsReads && isRead) throw new IOException("unreadable");
-                await context.Invoke();
+                if ((node == Late && _isLate && call is StoreCall) || (_holdsReads && call is ReadCall)) await _caughtUp.Task;
+                if (node == First && _firstHangs && call is StoreCall or MintCall) await _caughtUp.Task;
+                if (_failsReads && call is ReadCall) throw new IOException("unreadable");
             }),
             pausesAntiEntropy: true);
         (_key, _) = await _kv.FindKeyAsync(static homes => homes[0] == First);
@@ -53,12 +48,10 @@ public sealed class LateNodeTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(true, false)]
-    [InlineData(false, false)]
-    [InlineData(true, true)]
-    public async Task The_tag_of_a_write_after_a_delete_is_the_tag_of_the_key(bool lateNodeHasValue, bool sendsBatches)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_tag_of_a_write_after_a_delete_is_the_tag_of_the_key(bool lateNodeHasValue)
     {
-        if (sendsBatches) _kv.ServiceOf<WorkUnderWay>(Late).Begin(0);
         _isLate = !lateNodeHasValue;
         Assert.Null((await _kv.PutAsync(_key, "old", w: lateNodeHasValue ? 3 : 2)).Error);
         _isLate = true;

@@ -17,6 +17,7 @@ public sealed class SameAnswerTests : IAsyncLifetime
 
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("same-");
     private readonly ConcurrentQueue<ReadStatus> _answers = [];
+    private readonly ConcurrentDictionary<long, ReadCall> _readsWithDigest = [];
     private KvTestCluster _kv = null!;
 
     public async Task InitializeAsync() => _kv = await KvTestCluster.StartAsync(
@@ -25,11 +26,7 @@ public sealed class SameAnswerTests : IAsyncLifetime
         options => options with { Coordination = options.Coordination with { LatencyWindow = Window, MaxHedgedShare = 0 } },
         configureSilo: (node, silo) => silo
             .UseLogStore(Path.Combine(_data.FullName, node), new LogStoreOptions())
-            .AddIncomingGrainCallFilter(async context =>
-            {
-                await context.Invoke();
-                if (context.MethodName == nameof(IKeyRangeGrain.ReadUnlessAsync)) _answers.Enqueue(((ReadReply)context.Result!).Status);
-            }),
+            .AddIncomingGrainCallFilter(NoteAsync),
         pausesAntiEntropy: true);
 
     public async Task DisposeAsync()
@@ -89,5 +86,21 @@ public sealed class SameAnswerTests : IAsyncLifetime
         Assert.Equal(["first"], FakeReplicas.Values((await replica.ReadUnlessAsync(Key, 1, digest ^ 2)).Set!));
         Assert.Equal(ReadStatus.StaleRing, (await replica.ReadUnlessAsync(Key, 0, digest)).Status);
         Assert.Equal(ReadStatus.Missing, (await replica.ReadUnlessAsync(Key with { Key = "other" }, 1, digest)).Status);
+    }
+
+    /// <summary>Keeps the answers to the reads that came with a digest.</summary>
+    private async Task NoteAsync(IIncomingGrainCallContext context)
+    {
+        if (context.Request.GetArgumentCount() > 0 && context.Request.GetArgument(0) is PackedBatch(var batch))
+        {
+            foreach (var (id, message) in batch.Messages)
+            {
+                if (message is ReadCall { Digest: not null } call) _readsWithDigest[id] = call;
+                if (message is ReadDone done && _readsWithDigest.ContainsKey(id)) _answers.Enqueue(done.Reply.Status);
+            }
+        }
+
+        await context.Invoke();
+        if (context.MethodName == nameof(IKeyRangeGrain.ReadUnlessAsync)) _answers.Enqueue(((ReadReply)context.Result!).Status);
     }
 }

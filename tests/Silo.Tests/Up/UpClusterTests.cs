@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using OrleansKv.Commands.Up;
-using OrleansKv.Coordination;
 using OrleansKv.Hosting;
 using OrleansKv.Membership;
 using OrleansKv.Node.Stores;
@@ -32,22 +31,6 @@ public sealed class UpClusterTests
             using var response = await http.PutAsync($"/v1/buckets/b/keys/{writes++}", content, patience.Token);
             Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
         }
-    }
-
-    [Fact]
-    public async Task A_request_leaves_the_load_of_the_process_when_it_ends_and_when_it_is_cancelled()
-    {
-        await using var cluster = new UpCluster(new KvNodeOptions { Members = UpCluster.Members(1) }, StoreSettings.Memory);
-        await cluster.StartAsync(CancellationToken.None);
-        var coordinators = new LocalCoordinators(cluster);
-        var answer = new TaskCompletionSource<int>();
-        var running = coordinators.AskAsync<ICoordinatorGrain, int>((_, _) => new(answer.Task), CancellationToken.None);
-        Assert.Equal(1, cluster.Load.Requests);
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await coordinators.AskAsync<ICoordinatorGrain, int>(
-            static (_, cancellation) => ValueTask.FromCanceled<int>(cancellation), new CancellationToken(canceled: true)));
-        answer.SetResult(0);
-        await running;
-        Assert.Equal(0, cluster.Load.Requests);
     }
 
     [Fact]
