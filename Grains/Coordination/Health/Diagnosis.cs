@@ -28,6 +28,9 @@ internal sealed class Diagnosis(HealthOptions options)
     /// <summary>No load explains a disk call of this length.</summary>
     private static readonly TimeSpan Hang = TimeSpan.FromSeconds(2);
 
+    /// <summary>A node that is starved of processor time compiles for very long, and is sick all the same.</summary>
+    private static readonly TimeSpan LongestCompiling = TimeSpan.FromMinutes(2);
+
     /// <summary>The causes, the more exact ones first: a blocked disk can also delay answers.</summary>
     private static readonly Ailment[] Causes = [Ailment.DiskWrites, Ailment.DiskReads, Ailment.Far, Ailment.Stalls];
 
@@ -35,6 +38,7 @@ internal sealed class Diagnosis(HealthOptions options)
     private readonly Dictionary<string, (Periods Heard, Periods Late)> _watchers = new(StringComparer.Ordinal);
     private readonly List<(string Watcher, Finding Finding)> _findings = [];
     private TimeSpan _unwellAt;
+    private TimeSpan _compiled;
     private TimeSpan? _returnedAt;
     private int _returnFactor = 1;
 
@@ -77,7 +81,8 @@ internal sealed class Diagnosis(HealthOptions options)
         JudgeDisk(Ailment.DiskWrites, own.Write, [.. others.Select(static other => other.Write)], margin);
         JudgeDisk(Ailment.DiskReads, own.Read, [.. others.Select(static other => other.Read)], margin);
         // On a machine whose cores are all busy, a node that compiles gets no more processor time than its neighbors.
-        if (hasMoreWork || (wasCompiling && Cause == Ailment.None)) _findings.Clear();
+        if (wasCompiling) _compiled += options.Period;
+        if (hasMoreWork || (wasCompiling && _compiled <= LongestCompiling && Cause == Ailment.None)) _findings.Clear();
         JudgeNetwork(options.NetworkMargin * lenience);
         Decide(now);
         WantsDisk = own.Write > margin || own.Read > margin || Cause is Ailment.DiskWrites or Ailment.DiskReads;

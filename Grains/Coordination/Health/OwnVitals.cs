@@ -36,7 +36,7 @@ internal sealed class OwnVitals(DiskMeter? disk, IProcessorTime processor, TimeP
     /// <summary>The last period's figures.</summary>
     public Vitals Latest { get; private set; }
 
-    /// <summary>Whether the compiler ran for over a quarter of the last period.</summary>
+    /// <summary>Whether the compiler ran for over a quarter of the last period, not counting a pause of the process.</summary>
     public bool WasCompiling { get; private set; }
 
     /// <summary>What a neighbor compares itself with. It includes the period under way.</summary>
@@ -59,7 +59,7 @@ internal sealed class OwnVitals(DiskMeter? disk, IProcessorTime processor, TimeP
         var (writes, reads) = disk is null ? default : (disk.Writes.Take(), disk.Reads.Take());
         Latest = new(writes.Latency, reads.Latency, (writes.Bytes + reads.Bytes) / length.TotalSeconds, (used - _used) / length);
         var compiling = processor.Compiling;
-        (WasCompiling, _compiling) = (compiling - _compiling > length / 4, compiling);
+        (WasCompiling, _compiling) = (compiling - _compiling - pause > length / 4, compiling);
         (_began, _used, _pause) = (time.GetTimestamp(), used, TimeSpan.Zero);
         if (_last.Count == Shown) _last.Dequeue();
         _last.Enqueue(Latest);

@@ -165,6 +165,18 @@ public sealed class DiagnosisTests
     }
 
     [Fact]
+    public void A_starved_node_that_never_ends_compiling_is_sick_within_three_minutes()
+    {
+        for (var end = _now + TimeSpan.FromMinutes(3); _now < end;)
+        {
+            Hear(Both, 1, 1, 1, 1, 100, 300);
+            _diagnosis.EndPeriod(_now += Options.Period, Fast, [Fast, Fast], wasCompiling: true);
+        }
+
+        Assert.Equal(Ailment.Stalls, _diagnosis.Cause);
+    }
+
+    [Fact]
     public void Load_does_not_heal_a_sick_node()
     {
         Pass(3, Disk(100));

@@ -29,6 +29,16 @@ public sealed class OwnVitalsTests : IProcessorTime
     }
 
     [Fact]
+    public void A_pause_of_the_process_in_the_midst_of_compiling_does_not_count_as_compiling()
+    {
+        _time.Advance(TimeSpan.FromSeconds(1));
+        Compiling += TimeSpan.FromMilliseconds(450);
+        _vitals.NotePause(TimeSpan.FromMilliseconds(400));
+        _vitals.EndPeriod();
+        Assert.False(_vitals.WasCompiling);
+    }
+
+    [Fact]
     public void An_idle_disk_has_no_latency()
     {
         _time.Advance(TimeSpan.FromSeconds(2));
