@@ -54,7 +54,7 @@ public sealed partial class ClusterCostTests(ProcessCluster cluster)
         await AwaitCostAsync(() => PutAndGetAsync(routed), RoutedLeast * Keys, RoutedMost * Keys);
         await AwaitCostAsync(() => PutAndGetAsync(listed), RoutedLeast * Keys, RoutedMost * Keys);
         // A coordinator has a replica of the key in three cases of five.
-        await AwaitCostAsync(() => PutAndGetAsync(anywhere), 3.5 * Keys, 4.2 * Keys);
+        await AwaitCostAsync(() => PutAndGetAsync(anywhere), 3.7 * Keys, 4.4 * Keys);
     }
 
     [Fact]
@@ -111,15 +111,15 @@ public sealed partial class ClusterCostTests(ProcessCluster cluster)
         return ((after.Requests - before.Requests) - (idle.Requests - after.Requests), after.LookUps - before.LookUps);
     }
 
-    /// <summary>How many home replicas of all keys are not on the node that takes the requests, and how many of them a read must ask.</summary>
+    /// <summary>How many calls the puts of all keys take from node-1, and how many their gets.</summary>
     private static async Task<(double Remote, double Asked)> ExpectedAsync(HttpClient http)
     {
-        var (remote, asked) = (0, 0);
+        var (remote, asked) = (0.0, 0);
         for (var i = 0; i < Keys; i++)
         {
             var located = await http.GetStringAsync($"/v1/cluster/locate/cost/{i}");
             var elsewhere = HomeReplica().Matches(located).Count(static home => home.Groups[1].Value != "node-1");
-            remote += elsewhere;
+            remote += elsewhere == 3 ? 3.5 : elsewhere;
             asked += elsewhere - 1;
         }
 
@@ -135,8 +135,8 @@ public sealed partial class ClusterCostTests(ProcessCluster cluster)
             foreach (var line in (await http.GetStringAsync("/metrics")).Split('\n'))
             {
                 if (SentRequests().Match(line) is { Success: true } sent) requests += Value(sent);
-                // A lone mint on another node is three one-way messages: the call and two replies.
-                if (SentOneWay().Match(line) is { Success: true } oneWay) requests += Value(oneWay) / 3;
+                // A call and its reply are two one-way messages. A mint on another node has two replies, and counts as 1.5 calls.
+                if (SentOneWay().Match(line) is { Success: true } oneWay) requests += Value(oneWay) / 2;
                 if (RemoteLookUps().Match(line) is { Success: true } lookUp) lookUps += Value(lookUp);
             }
         }

@@ -87,7 +87,11 @@ public sealed class BulkWriteTests : IAsyncLifetime
     private async Task StartAsync() => _kv = await KvTestCluster.StartAsync(
         4,
         static options => options with { Coordination = options.Coordination with { ReplicaTimeout = TimeSpan.FromSeconds(9) } },
-        configureSilo: (_, silo) => silo.AddOutgoingGrainCallFilter(CountAsync));
+        configureSilo: (node, silo) => silo.AddOutgoingGrainCallFilter(CountAsync).InterceptReplicaCalls(call =>
+            // In this bucket the merge fails too when it is sent again alone.
+            node == Other && call is StoreCall { Command.Key.Bucket: "strict" }
+                ? Task.FromException(new IOException("The node is away."))
+                : Task.CompletedTask));
 
     private async Task<PutResult[]> PutAsync(string bucket, bool isSloppy = true)
     {
@@ -101,10 +105,6 @@ public sealed class BulkWriteTests : IAsyncLifetime
 
     private async Task CountAsync(IOutgoingGrainCallContext context)
     {
-        // In this bucket the merge fails too when it is sent again alone.
-        if (context.Request.GetArgumentCount() > 0 && context.Request.GetArgument(0) is MergeCommand { Key.Bucket: "strict" }
-            && KeyRangeId.Parse($"{context.TargetId.Key}").Node == Other)
-            throw new IOException("The node is away.");
         var node = Pinning.PinnedPlacement.NodeOf($"{context.TargetId.Key}");
         if (context.Request.GetArgumentCount() > 0 && context.Request.GetArgument(0) is PackedBatch(var batch))
             context.Request.SetArgument(0, new PackedBatch(new(batch.From, [.. batch.Messages.Where(each => Passes(node, each))])));

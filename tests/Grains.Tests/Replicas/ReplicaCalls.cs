@@ -8,13 +8,15 @@ namespace OrleansKv.Replicas;
 internal static class ReplicaCalls
 {
     /// <param name="silo">The node.</param>
-    /// <param name="before">Gets each <see cref="ReadCall"/>, <see cref="MintCall"/> and <see cref="StoreCall"/>, which waits for it.</param>
+    /// <param name="before">Gets each read, mint and merge, which waits for it.</param>
     public static ISiloBuilder InterceptReplicaCalls(this ISiloBuilder silo, Func<LinkMessage, Task> before) =>
         silo.AddIncomingGrainCallFilter(async context =>
         {
             var argument = context.Request.GetArgumentCount() > 0 ? context.Request.GetArgument(0) : null;
             if (argument is PackedBatch(var batch))
                 context.Request.SetArgument(0, new PackedBatch(batch with { Messages = TakeOutDelayed(context, batch, before) }));
+            else if (argument is EnvelopeBatch large)
+                context.Request.SetArgument(0, large with { Messages = TakeOutDelayed(context, large, before) });
             else if (context.InterfaceMethod.DeclaringType == typeof(IKeyRangeGrain)) await before(MessageOf(context, argument));
             await context.Invoke();
         });
