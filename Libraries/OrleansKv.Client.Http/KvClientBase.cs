@@ -177,7 +177,9 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
     /// <inheritdoc/>
     public Task<ImmutableArray<KvOutcome<KvGetResult>>> GetManyAsync(
         IReadOnlyList<ObjectKey> keys, KvGetOptions? options = null, CancellationToken cancellationToken = default) =>
-        BulkReads.RunAsync(this, _transport as Http.HttpTransport, keys, options, _options.BatchConcurrency, cancellationToken);
+        BulkReads.RunAsync(
+            GetAsync, _transport is Http.HttpTransport http ? http.SharesReads : null, keys, options, _options.BatchConcurrency,
+            cancellationToken);
 
     /// <inheritdoc/>
     public Task<ImmutableArray<KvOutcome<KvWriteResult>>> PutManyAsync(IReadOnlyList<KvPut> puts, CancellationToken cancellationToken = default) =>

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using OrleansKv.Client.Http;
 using OrleansKv.Client.Trips;
 using OrleansKv.Replicas;
 
@@ -14,12 +13,13 @@ internal static class BulkReads
     /// <summary>A reader turns into this many when it finds that reads are cheap, and each of those may do so once more.</summary>
     private const int Growth = 4, Steps = 2;
 
+    /// <remarks><paramref name="sharesReads"/>: whether reads of a bucket share trips now; null for a transport without trips.</remarks>
     public static async Task<ImmutableArray<KvOutcome<KvGetResult>>> RunAsync(
-        IKvClient client, HttpTransport? http, IReadOnlyList<ObjectKey> keys, KvGetOptions? options, int concurrency,
-        CancellationToken cancellationToken)
+        Func<string, string, KvGetOptions?, CancellationToken, Task<KvGetResult>> get, Func<string, bool>? sharesReads,
+        IReadOnlyList<ObjectKey> keys, KvGetOptions? options, int concurrency, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(keys);
-        var areMany = http is not null && Math.Min(keys.Count, concurrency) > Line.FewCalls;
+        var areMany = sharesReads is not null && Math.Min(keys.Count, concurrency) > Line.FewCalls;
         if (!areMany) return await Batch.RunAsync(keys, static key => key, concurrency, GetAsync, cancellationToken);
 
         options = (options ?? new()) with { IsOneOfMany = true };
@@ -29,10 +29,10 @@ internal static class BulkReads
             () => IsCheap(keys[0]) ? StartAsync(concurrency * Growth, Steps - 1) : StartAsync(concurrency, Steps), cancellationToken);
         return ImmutableCollectionsMarshal.AsImmutableArray(outcomes);
 
-        Task<KvGetResult> GetAsync(ObjectKey key, CancellationToken token) => client.GetAsync(key.Bucket, key.Key, options, token);
+        Task<KvGetResult> GetAsync(ObjectKey key, CancellationToken token) => get(key.Bucket, key.Key, options, token);
 
         // An application's resolver counts on no more concurrency than it has asked for.
-        bool IsCheap(ObjectKey key) => options.Resolver is null && key.Bucket is not null && http!.SharesReads(key.Bucket);
+        bool IsCheap(ObjectKey key) => options.Resolver is null && key.Bucket is not null && sharesReads!(key.Bucket);
 
         Task StartAsync(int readers, int steps, int replaced = 0)
         {
