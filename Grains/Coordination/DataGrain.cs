@@ -55,7 +55,7 @@ internal sealed class DataGrain(Peers peers, RequestRunner runner, LinearizableR
         if (request.Operation is not { } operation) return Answer(RequestRules.Invalid("There is no operation."));
         if (request.Ttl is { } life && RequestRules.CheckTtl(life, peers.Options) is { } badTtl) return Answer(badTtl.NotDone());
         if (RequestRules.CheckId(request.Id) is { } badId) return Answer(badId.NotDone());
-        var plan = values.PlanOf(operation, request.Id, request.MayBeRetry);
+        var (level, plan) = (peers.Level, values.PlanOf(operation, request.Id, request.MayBeRetry));
         long? adds = plan.Adds ? OperationPlan.BytesOf(operation) + (plan.Writes.Count * Quotas.RecordBytes) : null;
         var (refusal, target) = await PrepareAsync(request.Key, null, request.W, request.Timeout, request.Sloppy, adds);
         if (refusal is not null) return Answer(refusal);
@@ -67,6 +67,8 @@ internal sealed class DataGrain(Peers peers, RequestRunner runner, LinearizableR
                 $"The values of the bucket are of the type '{type}', and the operation is for a {EnumText.Of(operation.Type)}."));
         }
 
+        // The operation's id depends on the feature level, which a node with a new store has only just learned.
+        if (peers.Level != level) plan = values.PlanOf(operation, request.Id, request.MayBeRetry);
         var ttl = request.Ttl ?? target.Bucket.Ttl;
         // An operation merges with whatever its reads have missed.
         target = target with { NeedsWitnesses = false };
