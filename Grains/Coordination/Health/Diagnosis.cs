@@ -80,8 +80,8 @@ internal sealed class Diagnosis(HealthOptions options)
         var margin = hasMoreBytes ? Hang : options.DiskMargin * (hasMoreWork ? WarmUpFactor : lenience);
         JudgeDisk(Ailment.DiskWrites, own.Write, [.. others.Select(static other => other.Write)], margin);
         JudgeDisk(Ailment.DiskReads, own.Read, [.. others.Select(static other => other.Read)], margin);
-        // On a machine whose cores are all busy, a node that compiles gets no more processor time than its neighbors.
         if (wasCompiling) _compiled += options.Period;
+        // On a machine whose cores are all busy, a node that compiles gets no more processor time than its neighbors.
         if (hasMoreWork || (wasCompiling && _compiled <= LongestCompiling && Cause == Ailment.None)) _findings.Clear();
         JudgeNetwork(options.NetworkMargin * lenience);
         Decide(now);

@@ -44,7 +44,8 @@ internal sealed class FakeReplicas
         Homes = [.. order.Select(name => _replicas[name])];
         var own = new OwnZone(new RingMember(coordinator < 0 ? "elsewhere" : order[coordinator]));
         var active = new ActiveNodes(Membership);
-        Links = new NodeLinks(own, active, grains, new(() => Dispatcher!), Options, Time, new(Work), new(1), NullLogger<NodeLinks>.Instance);
+        Links = new NodeLinks(
+            own, active, grains, new(() => Dispatcher!), Options, Time, new(Work), new(1), NullLogger<NodeLinks>.Instance);
         Services = new Peers(ring, active, Beliefs = new(Suspected), own, new(), grains, Links, Options, Time);
         Reader = new QuorumReader(Services, ReadRepairs());
         Writer = new QuorumWriter(Services, Reader.Repair, new VersioningOptions());
