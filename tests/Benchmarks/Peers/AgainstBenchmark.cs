@@ -67,7 +67,11 @@ internal sealed class AgainstBenchmark(AgainstRow[] rows, int rounds, int second
             AgainstSide[] tools = [.. _sides];
             if (!etcdProtocols.Contains("none")) await StartEtcdAsync(etcdProtocols, data, token);
             var first = (int)Math.Ceiling((double)warmUpSeconds / (rows.Length * seconds));
+            // Earlier commits miss deadlines while their code is compiled, which says nothing of the working tree.
+            foreach (var other in tools[1..])
+                other.OnErrors = (row, count) => Console.WriteLine($"{other.Name}, {row.Name}: {count} requests failed.");
             await MeasureAsync($"The first {first * rows.Length * seconds} s under load", tools, first, token);
+            foreach (var other in tools) other.OnErrors = null;
             await MeasureAsync("Warm", [.. _sides], rounds, token);
             return 0;
         }
@@ -128,8 +132,8 @@ internal sealed class AgainstBenchmark(AgainstRow[] rows, int rounds, int second
                     results[(row, side)].Add(await side.MeasureAsync(row, round, TimeSpan.FromSeconds(seconds), token));
         }
 
-        Console.WriteLine("| row | side | ops/s | range | current to this | CPU µs | bytes | messages | syncs |");
-        Console.WriteLine("|---|---|---:|---:|---:|---:|---:|---:|---:|");
+        Console.WriteLine("| row | side | ops/s | range | current to this | CPU µs | user µs | bytes | messages | syncs |");
+        Console.WriteLine("|---|---|---:|---:|---:|---:|---:|---:|---:|---:|");
         foreach (var ((row, side), measured) in results) Print(row, side, measured, side == sides[0] ? null : results[(row, sides[0])]);
     }
 
@@ -140,7 +144,8 @@ internal sealed class AgainstBenchmark(AgainstRow[] rows, int rounds, int second
         Console.WriteLine(
             $"| {row.Name} | {side.Name} | {rate:0} "
             + $"| {measured.Min(static round => round.Rate):0} to {measured.Max(static round => round.Rate):0} | {ratio:0.00} "
-            + $"| {Median(measured, static round => round.Microseconds):0} | {Median(measured, static round => round.Bytes):0} "
+            + $"| {Median(measured, static round => round.Microseconds):0} | {Median(measured, static round => round.UserMicroseconds):0} "
+            + $"| {Median(measured, static round => round.Bytes):0} "
             + $"| {Median(measured, static round => round.Messages):0.00} | {Median(measured, static round => round.Syncs):0.000} |");
     }
 

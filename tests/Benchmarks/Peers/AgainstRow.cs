@@ -13,6 +13,7 @@ internal sealed record AgainstRow(string Name, string Bucket, Operation Operatio
         new("create", PeerRow.Siblings, Operation.Create) { HasNewKeys = true },
         new("read", PeerRow.Siblings, Operation.Read),
         new("one-caller", PeerRow.Lww, Operation.Put) { Connections = 1 },
+        new("copy", PeerRow.Siblings, Operation.Put) { IsOptional = true, HasNewKeys = true, CostsCopy = true },
         new("write-linearizable", PeerRow.Linearizable, Operation.Put) { IsOptional = true },
         new("read-linearizable", PeerRow.Linearizable, Operation.Read) { IsOptional = true },
         new("bulk", PeerRow.Siblings, Operation.Put) { IsOptional = true, HasNewKeys = true, Connections = 6, KeysAtOnce = 100 },
@@ -32,6 +33,9 @@ internal sealed record AgainstRow(string Name, string Bucket, Operation Operatio
 
     /// <summary>Each node gets only the keys of which it is the first home replica, as from a client that knows the ring.</summary>
     public bool GoesToFirstReplica { get; init; }
+
+    /// <summary>One node takes all requests. The processor time is that of the next node, which only stores copies.</summary>
+    public bool CostsCopy { get; init; }
 
     /// <summary>The load generator of <c>bench peers</c> sends it to the Redis ports. These rows share one bucket.</summary>
     public bool SpeaksResp { get; init; }

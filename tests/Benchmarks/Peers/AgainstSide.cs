@@ -10,6 +10,8 @@ internal sealed record AgainstRound(double Rate, double Microseconds, double? By
 {
     /// <summary>The bytes of the messages between nodes.</summary>
     public double? SentBytes { get; init; }
+
+    public double UserMicroseconds { get; init; }
 }
 
 /// <summary>A cluster, or several of one kind that are loaded together, and the way in which that is done.</summary>
@@ -28,13 +30,11 @@ internal sealed class AgainstSide(string name, params Peer[] peers)
     public bool CountsMessages { get; init; }
 
     /// <summary>Is told how many requests of a row have failed. Without it, they end the run.</summary>
-    public Action<AgainstRow, long>? OnErrors { get; init; }
+    public Action<AgainstRow, long>? OnErrors { get; set; }
 
     private Peer First => peers[0];
 
     private IPEndPoint[] Doors => [.. peers.SelectMany(static peer => peer.Doors)];
-
-    private TimeSpan ProcessorTime => TimeSpan.FromTicks(peers.Sum(static peer => peer.ProcessorTime.Ticks));
 
     /// <summary>A larger cluster has more keys, so that requests meet at a key no more often.</summary>
     private int Keys => Workload.Keys * First.Size / Peer.Nodes;
@@ -46,7 +46,8 @@ internal sealed class AgainstSide(string name, params Peer[] peers)
         foreach (var (i, meter) in meters.Index()) settings[$"Kv__Api__Meters__{i}"] = meter;
     }
 
-    public bool Has(AgainstRow row) => First is KvNodes ? !_lacks.Contains(row) : row is { KeysAtOnce: 1, SpeaksResp: false };
+    public bool Has(AgainstRow row) =>
+        First is KvNodes ? !_lacks.Contains(row) : row is { KeysAtOnce: 1, SpeaksResp: false, CostsCopy: false };
 
     /// <summary>Makes the row's bucket, and writes the keys that it reads or overwrites.</summary>
     /// <param name="mayLack">Whether a refusal only means that the commit is older than the feature.</param>
@@ -97,20 +98,27 @@ internal sealed class AgainstSide(string name, params Peer[] peers)
     {
         // A single caller gets another server in each round: etcd's leader is faster than its followers.
         IPEndPoint[] doors = [.. Doors[(round % Peer.Nodes)..], .. Doors[..(round % Peer.Nodes)]];
+        ServerProcess[] costed = [.. peers.SelectMany(static peer => peer.Servers)];
+        if (row.CostsCopy) (doors, costed) = ([doors[0]], [costed[(round + 1) % Peer.Nodes]]);
         var keysAt = await KeysByDoorAsync(row, token);
         var earlier = await CountAsync(token);
-        var (before, busy) = (await CountAsync(token), ProcessorTime);
+        var (before, busy) = (await CountAsync(token), Used());
         var loading = SpeaksGrpc || row.SpeaksResp ? LoadSocketsAsync(row, doors, time) : LoadHttpAsync(row, doors, keysAt, time);
         var (keys, rate) = await loading.WaitAsync(token);
-        var (used, after) = (ProcessorTime - busy, await CountAsync(token));
+        var (used, after) = (Used(), await CountAsync(token));
         // .NET's count stands still for a while after the GC gives up a heap. A scrape allocates, so two in a row show that.
         var isCounted = Grew(earlier.Bytes, before.Bytes) && Grew(after.Bytes, (await CountAsync(token)).Bytes);
         return new(
-            rate, used.TotalMicroseconds / keys, isCounted ? (after.Bytes.Sum() - before.Bytes.Sum()) / keys : null,
+            rate, (used.All - busy.All) / keys, isCounted ? (after.Bytes.Sum() - before.Bytes.Sum()) / keys : null,
             (after.Messages - before.Messages) / keys, (after.Syncs - before.Syncs) / keys)
         {
             SentBytes = (after.SentBytes - before.SentBytes) / keys,
+            UserMicroseconds = (used.User - busy.User) / keys,
         };
+
+        (double All, double User) Used() => (
+            costed.Sum(static server => server.ProcessorTime.TotalMicroseconds),
+            costed.Sum(static server => server.UserTime.TotalMicroseconds));
 
         static bool Grew(double[] from, double[] to) => from.Length > 0 && from.Zip(to).All(static node => node.Second > node.First);
     }

@@ -33,6 +33,16 @@ internal sealed class ServerProcess : IAsyncDisposable
         }
     }
 
+    /// <summary>The part of <see cref="ProcessorTime"/> outside the kernel.</summary>
+    public TimeSpan UserTime
+    {
+        get
+        {
+            _server.Refresh();
+            return _server.UserProcessorTime;
+        }
+    }
+
     /// <summary>The memory that it has.</summary>
     public long MemoryBytes
     {
