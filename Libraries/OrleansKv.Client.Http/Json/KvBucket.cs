@@ -26,7 +26,7 @@ public sealed partial class KvBucket<T>
         RequestCheck.Bucket(name);
         (_client, Name, _type, _merge) = (client, name, type, merge);
         _recent = (client as KvClientBase)?.Recent ?? new RecentBuckets(client, client.Clock());
-        _queues = (client as KvClientBase)?.Queues ?? new KeyQueues(client.Clock());
+        _queues = KeyQueues.Of(client);
     }
 
     /// <summary>The bucket's name.</summary>

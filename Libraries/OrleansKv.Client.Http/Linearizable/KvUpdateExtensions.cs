@@ -1,4 +1,5 @@
 using OrleansKv.Client.Buckets;
+using OrleansKv.Client.Json;
 using OrleansKv.Client.Json.Values;
 using OrleansKv.Client.Transport;
 using OrleansKv.Coordination;
@@ -28,8 +29,10 @@ public static class KvUpdateExtensions
         options ??= new KvPutOptions();
         if (options is not { Context: null, Condition: null, IdempotencyKey: null })
             throw KvErrors.Invalid("An update makes its own conditions and idempotency keys, and takes no context.");
+        using var turn = KeyQueues.Of(client).Begin();
         for (var conflicts = 0; ; conflicts++)
         {
+            await turn.BeforeUpdateAsync([new(bucket, key)], cancellationToken);
             var read = await ReadAsync(client, bucket, key, options.Timeout, cancellationToken);
             var changed = change(read.Value?.Bytes.ToArray());
             if (changed is null && !read.IsFound) return new KvWriteResult(null, null);

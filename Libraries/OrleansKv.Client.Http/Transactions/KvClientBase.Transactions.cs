@@ -22,13 +22,15 @@ public abstract partial class KvClientBase
         cancellationToken.ThrowIfCancellationRequested();
         using var span = ClientMetrics.Start("transact");
         ObjectKey[] expected = [];
+        using var turn = Queues.Begin();
         for (var conflicts = 0; ; conflicts++)
         {
-            var attempt = new OptimisticAttempt(this, expected, cancellationToken);
+            var attempt = new OptimisticAttempt(this, turn, expected, cancellationToken);
             try
             {
                 var result = await body(new KvTransaction(this, attempt, _options.MaxValueBytes));
                 await attempt.CommitAsync();
+                turn.NoteWritten(attempt.Updated);
                 return result;
             }
             catch (Exception) when (attempt.HasConflict)
@@ -41,7 +43,8 @@ public abstract partial class KvClientBase
                 expected = attempt.End();
             }
 
-            await this.BackOffAsync(conflicts, cancellationToken);
+            // If no call of this client is ahead, another client has won.
+            if (!await turn.BeforeUpdateAsync(attempt.Updated, cancellationToken)) await this.BackOffAsync(conflicts, cancellationToken);
         }
     }
 

@@ -1,3 +1,4 @@
+using OrleansKv.Client.Json;
 using OrleansKv.Client.Transport;
 using OrleansKv.Replicas;
 
@@ -8,9 +9,10 @@ namespace OrleansKv.Client.Transactions;
 /// was true at the moment of the latest request.
 /// </summary>
 /// <param name="client">Sends the requests.</param>
+/// <param name="turn">The call's place among those of its client.</param>
 /// <param name="expected">What the previous run read. It is read in one request, or a reader of many busy keys would starve.</param>
 /// <param name="cancellationToken">The caller's.</param>
-internal sealed class OptimisticAttempt(KvClientBase client, ObjectKey[] expected, CancellationToken cancellationToken)
+internal sealed class OptimisticAttempt(KvClientBase client, KeyQueues.Turn turn, ObjectKey[] expected, CancellationToken cancellationToken)
 {
     private readonly Lock _lock = new();
     private readonly HashSet<ObjectKey> _keys = [], _asked = [], _ahead = [.. expected];
@@ -27,6 +29,15 @@ internal sealed class OptimisticAttempt(KvClientBase client, ObjectKey[] expecte
 
     /// <summary>A key has changed since it was read, and this run has certainly written nothing.</summary>
     public bool HasConflict => _hasConflict;
+
+    /// <summary>The keys that it has both read and written.</summary>
+    public ObjectKey[] Updated
+    {
+        get
+        {
+            lock (_lock) return [.. _writes.Keys.Where(_seen.ContainsKey)];
+        }
+    }
 
     public async Task<KvListedValue?[]> ReadAsync(ObjectKey[] keys)
     {
@@ -48,6 +59,7 @@ internal sealed class OptimisticAttempt(KvClientBase client, ObjectKey[] expecte
         try
         {
             if (previous is not null && await previous is { } outage) throw outage;
+            await turn.BeforeReadAsync(needed, cancellationToken);
             await FetchAsync(needed);
             lock (_lock)
             {
