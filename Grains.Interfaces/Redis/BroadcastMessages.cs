@@ -6,11 +6,23 @@ internal interface IBroadcast
     /// <summary>The most bytes that a command may carry.</summary>
     int MaxBytes { get; }
 
+    /// <summary>This node's name.</summary>
+    string Node { get; }
+
+    /// <summary>The names of the other nodes.</summary>
+    IEnumerable<string> Others { get; }
+
+    /// <summary>Whether all nodes take several messages in one command, and tell of their subscriptions: feature level 3.</summary>
+    bool HasBatches { get; }
+
     /// <summary>Sets this node's receiver. It must return at once, and run commands in the order of the calls.</summary>
     void Listen(Func<byte[][], Task<BroadcastDone>> receiver);
 
     /// <summary>The answers of the nodes that are up. No node receives the command after one that is sent once this call ended.</summary>
     Task<BroadcastDone[]> SendAsync(byte[][] command);
+
+    /// <summary>The same for one other node. Its answer is <see cref="BroadcastDone.Nothing"/> if it is down.</summary>
+    Task<BroadcastDone> SendAsync(string node, byte[][] command);
 }
 
 /// <summary>A command, with the sender's generation and the number of its earlier calls to this node that got no answer.</summary>

@@ -1,3 +1,4 @@
+using OrleansKv.Admission.Queue;
 using OrleansKv.Redis.Listener.Keyspace;
 using OrleansKv.Redis.Listener.Pipelines;
 using OrleansKv.Redis.Listener.Protocol;
@@ -10,7 +11,8 @@ namespace OrleansKv.Redis.Listener.Connections;
 /// <summary>Checks a command, and hands it to whatever runs it.</summary>
 internal sealed class Dispatcher(
     Permissions permissions, ServerCommands server, ServerInfo info, Sessions sessions, Channels channels, NodeLimits limits,
-    EvalCommands eval, ScriptCommands scripts, RedisOptions options)
+    EvalCommands eval, ScriptCommands scripts, AdmissionControl admission, Databases databases, RedisOptions options,
+    ILogger<KeyStore> logger)
 {
     private static readonly Reply Stopping = Reply.Error(StoreErrors.Unavailable("The node is stopping."));
 
@@ -23,6 +25,7 @@ internal sealed class Dispatcher(
             refusal = Reply.Error($"ERR the command exceeds {options.MaxRequestBytes} bytes (Kv:Redis:MaxRequestBytes)");
         var parsed = spec is null ? null : new ParsedCommand(spec, command, session.Transaction.Database);
         session.Command = session.Parser.IsTrusted && command.Length > 0 ? command : null;
+        if (spec is null || !CommandGroups.IsPublish(spec)) await session.PublishAsync();
         // The queues keep the order of commands on keys. Others run here.
         if (options.StrictOrder && spec is { Kind: CommandKind.Server, IsScript: false }) await session.Keys.WhenIdle();
         Reply? reply = null;
@@ -73,6 +76,7 @@ internal sealed class Dispatcher(
 
         if (spec.Kind != CommandKind.Server) return await QueueAsync(session, parsed);
         if (CommandGroups.IsSubscription(spec)) await SubscribeAsync(session, command);
+        else if (CommandGroups.IsPublish(spec)) return await PublishAsync(session, command);
         else if (spec.IsScript) return await eval.StartAsync(session, parsed);
         else if (spec.Name == "script|load") await scripts.StartLoadAsync(session, command[2]);
         else if (spec.Name == "exec") return await transaction.ExecuteAsync(server, eval);
@@ -99,7 +103,18 @@ internal sealed class Dispatcher(
     {
         await session.Keys.WhenIdle();
         session.Subscriptions ??= channels.Open(message => sessions.Push(session, message));
-        session.Subscriptions.Run(command);
+        // It holds the confirmations back until the publishers on other nodes know of them.
+        var gate = session.Replies.Reserve();
+        await channels.SubscribeAsync(session.Subscriptions, command);
+        session.Replies.Fill(gate, []);
+    }
+
+    private async ValueTask<Reply?> PublishAsync(Session session, byte[][] command)
+    {
+        if (channels.LimitOf(command) is { } refusal) return refusal;
+        await session.Keys.WhenIdle();
+        await (session.Publishes ??= new(session, channels, admission, databases, logger)).AddAsync(command);
+        return null;
     }
 
     /// <summary>The store checks this too, but a transaction is to fail when the command is queued.</summary>

@@ -55,6 +55,7 @@ internal sealed class RedisHandler(
             session.Close();
             session.Upload.Dispose();
             session.Subscriptions?.Dispose();
+            await session.PublishAsync();
             await session.Keys.WhenIdle();
             await session.ScriptsStored;
             await session.Replies.CloseAsync();
@@ -113,6 +114,7 @@ internal sealed class RedisHandler(
                     await session.Keys.WhenRoom();
                     if (session.Replies.WhenRoom() is not { IsCompleted: false } room) continue;
                     session.Keys.Start();
+                    await session.PublishAsync();
                     await room;
                 }
             }
@@ -121,6 +123,7 @@ internal sealed class RedisHandler(
             session.Grew(session.HeldBytes - held);
             session.Keys.Start();
             input.AdvanceTo(read.Buffer.End);
+            await session.PublishAsync();
             if (read.IsCompleted) return false;
             // A write may yet close the barrier, and the next read must know. What arrives meanwhile then runs together.
             if (options.StrictOrder) await session.Keys.WhenIdle();

@@ -55,6 +55,7 @@ internal sealed class Session
     public Transaction Transaction { get; }
     public WriteBarrier Barrier { get; }
     public Subscriptions? Subscriptions { get; set; }
+    public Publishes? Publishes { get; set; }
 
     /// <summary>Is told by how many bytes the connection's buffers have grown. Call it under no lock.</summary>
     public Action<long> Grew { get; init; } = static _ => { };
@@ -113,6 +114,9 @@ internal sealed class Session
 
     /// <summary>An upload that was ended is about to be released, and nobody else is to pay for it.</summary>
     public long HeldBytes => (Upload.IsEnded ? 0 : UnfinishedBytes) + Keys.HeldBytes + Replies.HeldBytes;
+
+    /// <summary>Sends the messages that wait for more of their kind.</summary>
+    public Task PublishAsync() => Publishes?.FlushAsync() ?? Task.CompletedTask;
 
     public void Reply(Reply reply) => ReplyLater().Send(reply);
 

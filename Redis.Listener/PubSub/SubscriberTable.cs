@@ -26,6 +26,9 @@ internal sealed class SubscriberTable
 
     public Lock Lock { get; } = new();
 
+    /// <summary>Rises when a name gets its first subscriber.</summary>
+    public long NamesAdded { get; private set; }
+
     /// <summary>Patterns get less room, because each message is matched against all of them.</summary>
     public static long MaxBytesOf(ChannelKind kind) => kind == ChannelKind.Pattern ? 2 << 20 : 64 << 20;
 
@@ -35,7 +38,12 @@ internal sealed class SubscriberTable
 
     public void Add(ChannelKind kind, string name, Subscriptions subscriber)
     {
-        if (!_entries[(int)kind].TryGetValue(name, out var entry)) _entries[(int)kind][name] = entry = (Encoding.Latin1.GetBytes(name), []);
+        if (!_entries[(int)kind].TryGetValue(name, out var entry))
+        {
+            _entries[(int)kind][name] = entry = (Encoding.Latin1.GetBytes(name), []);
+            NamesAdded++;
+        }
+
         entry.Subscribers.Add(subscriber);
         _bytes[(int)kind] += SizeOf(name);
     }
@@ -66,6 +74,15 @@ internal sealed class SubscriberTable
             count += subscribers.Count;
             foreach (var subscriber in subscribers) subscriber.Push(shared);
         }
+    }
+
+    public Interest Summarize()
+    {
+        var (channels, shards) = (_entries[(int)ChannelKind.Channel].Values, _entries[(int)ChannelKind.Shard].Values);
+        var patterns = _entries[(int)ChannelKind.Pattern].Values;
+        return channels.Count + shards.Count > Interest.MaxChannels || patterns.Count > Interest.MaxPatterns
+            ? Interest.All
+            : Interest.Of(channels.Concat(shards).Select(static entry => entry.Name), [.. patterns.Select(static entry => entry.Name)]);
     }
 
     /// <summary>Null if the names are too many, or take too long to match.</summary>

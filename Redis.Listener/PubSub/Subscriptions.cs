@@ -21,7 +21,7 @@ internal sealed class Subscriptions(SubscriberTable table, Action<Reply> push) :
 
     public int Count => ChannelCount + PatternCount + ShardCount;
 
-    /// <summary>Runs a form of SUBSCRIBE or UNSUBSCRIBE. Its replies are pushed, so that no message overtakes them.</summary>
+    /// <summary>Runs a form of SUBSCRIBE or UNSUBSCRIBE, under the table's lock. It pushes its replies, as for messages.</summary>
     public void Run(byte[][] command)
     {
         var verb = Operands.NameOf(command);
@@ -32,11 +32,8 @@ internal sealed class Subscriptions(SubscriberTable table, Action<Reply> push) :
             _ => ChannelKind.Channel,
         };
         var names = command.Skip(1).Select(Encoding.Latin1.GetString).ToList();
-        lock (table.Lock)
-        {
-            if (verb.EndsWith("unsubscribe", StringComparison.Ordinal)) Unsubscribe(verb, kind, names);
-            else Subscribe(verb, kind, names);
-        }
+        if (verb.EndsWith("unsubscribe", StringComparison.Ordinal)) Unsubscribe(verb, kind, names);
+        else Subscribe(verb, kind, names);
     }
 
     public void Push(Reply message) => push(message);

@@ -4,10 +4,7 @@ using OrleansKv.Redis;
 
 namespace OrleansKv.Services.PubSub;
 
-/// <summary>
-/// Sends each command to every node, so that no node has to know another's subscriptions. The links batch the messages and leave out
-/// nodes that are down. Safe on any thread.
-/// </summary>
+/// <summary>Sends commands to listeners. The links batch them, and leave out nodes that are down. Safe on any thread.</summary>
 internal sealed class Broadcast(Peers peers, NodeLinks links) : IBroadcast
 {
     private static readonly Task<BroadcastDone> Nothing = Task.FromResult(BroadcastDone.Nothing);
@@ -18,10 +15,16 @@ internal sealed class Broadcast(Peers peers, NodeLinks links) : IBroadcast
 
     public int MaxBytes => peers.Options.MaxValueBytes;
 
+    public string Node => peers.Node;
+
+    public IEnumerable<string> Others => peers.Nodes.Names.Where(node => node != peers.Node);
+
+    public bool HasBatches => peers.Level >= FeatureLevel.PeerProof;
+
     public void Listen(Func<byte[][], Task<BroadcastDone>> receiver) => _receiver = receiver;
 
-    public Task<BroadcastDone[]> SendAsync(byte[][] command) => Task.WhenAll(
-        peers.Nodes.Names.Where(node => node != peers.Node).Select(node => SendAsync(node, command)).Append(_receiver(command)));
+    public Task<BroadcastDone[]> SendAsync(byte[][] command) =>
+        Task.WhenAll(Others.Select(node => SendAsync(node, command)).Append(_receiver(command)));
 
     /// <summary>A call that its sender gave up may arrive after the next one. It is dropped, to keep the order.</summary>
     public Task<BroadcastDone> ServeAsync(BroadcastCall call)
@@ -38,7 +41,7 @@ internal sealed class Broadcast(Peers peers, NodeLinks links) : IBroadcast
         }
     }
 
-    private async Task<BroadcastDone> SendAsync(string node, byte[][] command)
+    public async Task<BroadcastDone> SendAsync(string node, byte[][] command)
     {
         var link = links.To(node);
         if (!await link.ProveAsync()) return BroadcastDone.Nothing;

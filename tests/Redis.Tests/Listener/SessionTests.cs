@@ -229,7 +229,7 @@ public sealed class SessionTests : IKeyStore
     private async Task DispatchAsync(string text)
     {
         var limits = new NodeLimits(1_024, MaxValueBytes, 1, 1, default, false);
-        var dispatcher = new Dispatcher(null!, null!, null!, null!, null!, limits, null!, null!, new());
+        var dispatcher = new Dispatcher(null!, null!, null!, null!, null!, limits, null!, null!, null!, null!, new(), null!);
         if (await dispatcher.QueueAsync(_session, Parse(CommandOf(text))) is { } refusal) _session.Reply(refusal);
         _session.Keys.Start();
     }

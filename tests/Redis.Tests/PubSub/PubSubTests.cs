@@ -1,3 +1,4 @@
+using System.Globalization;
 using OrleansKv.Redis.Commands.Values;
 
 namespace OrleansKv.Redis.PubSub;
@@ -21,6 +22,40 @@ public sealed class PubSubTests(RedisCluster cluster)
             Assert.Equal(RespClient.Encode("message", "ps:\xff", $"{i}"), await named.ReadAsync());
             Assert.Equal(RespClient.Encode("pmessage", "ps:?", "ps:\xff", $"{i}"), await matching.ReadAsync());
         }
+    }
+
+    [Fact]
+    public async Task A_subscriber_gets_the_first_message_after_its_confirmation_although_the_publisher_has_just_skipped_its_node()
+    {
+        using RespClient publisher = await cluster.ConnectAsync(0), subscriber = await cluster.ConnectAsync(1);
+        for (var i = 0; i < 100; i++)
+        {
+            var channel = $"new{i}.";
+            for (var before = 0; before < 20; before++) Assert.Equal(":0", await publisher.RunAsync($"PUBLISH {channel} lost"));
+            await subscriber.RunAsync(i % 2 == 0 ? $"SUBSCRIBE {channel}" : $"PSUBSCRIBE {channel}*");
+            Assert.Equal(":1", await publisher.RunAsync($"PUBLISH {channel} first"));
+            Assert.EndsWith("first\r\n", await subscriber.ReadAsync());
+            await subscriber.RunAsync(i % 2 == 0 ? "UNSUBSCRIBE" : "PUNSUBSCRIBE");
+        }
+    }
+
+    [Fact]
+    public async Task Messages_keep_their_place_among_the_other_commands_of_a_pipeline()
+    {
+        using RespClient publisher = await cluster.ConnectAsync(0), subscriber = await cluster.ConnectAsync(1);
+        using var reader = await cluster.ConnectAsync(2);
+        var key = RedisCluster.NewKey();
+        await subscriber.RunAsync($"SUBSCRIBE {key}");
+        var steps = Enumerable.Range(1, 50).Select(i => $"INCR {key}; PUBLISH {key} {i}; PUBLISH nobody x");
+
+        var running = publisher.RunAsync(string.Join("; ", steps));
+        for (var i = 1; i <= 50; i++)
+        {
+            Assert.Equal(RespClient.Encode("message", key, $"{i}"), await subscriber.ReadAsync());
+            Assert.InRange(int.Parse((await reader.RunAsync($"GET {key}")).Split(' ')[1], CultureInfo.InvariantCulture), i, 50);
+        }
+
+        Assert.Equal(string.Join("; ", Enumerable.Range(1, 50).Select(static i => $":{i}; :1; :0")), await running);
     }
 
     [Fact]
