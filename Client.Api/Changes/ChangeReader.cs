@@ -10,7 +10,8 @@ namespace OrleansKv.Client.Api.Changes;
 
 /// <summary>Gets pages of changes for a client, while its access key is in force and there is memory for them.</summary>
 internal sealed class ChangeReader(
-    ICoordinators coordinators, FrontDoorAdmission admission, AccessAnswers access, ClientLimits limits, TimeProvider time)
+    ICoordinators coordinators, SharedPages shared, FrontDoorAdmission admission, AccessAnswers access, ClientLimits limits,
+    TimeProvider time)
 {
     /// <summary>What every watcher may hold without a reservation, so that slow readers cannot starve the others.</summary>
     private const int FreeBytes = 16_384;
@@ -45,7 +46,9 @@ internal sealed class ChangeReader(
 
     private async Task<ChangePage> AskAsync(string? key, string bucket, ChangesRequest request, CancellationToken cancellationToken)
     {
-        var call = coordinators.ReadChangesAsync(bucket, request, cancellationToken).AsTask();
+        // The node checks the access key of the reader that makes the request.
+        var call = shared.ReadAsync(
+            key ?? "", bucket, request, (sent, token) => coordinators.ReadChangesAsync(bucket, sent, token).AsTask(), cancellationToken);
         try
         {
             do

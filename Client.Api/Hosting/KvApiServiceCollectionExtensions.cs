@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using OrleansKv.Admission.Gate;
 using OrleansKv.Admission.Load;
+using OrleansKv.Changes;
 using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Access.Hot;
 using OrleansKv.Client.Api.Access.Keys;
@@ -97,7 +98,7 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton<DeletionEndpoints>();
         services.AddSingleton<BucketEndpoints>();
         services.AddSingleton<KeyStream>();
-        services.AddSingleton<ChangeReader>();
+        services.AddSingleton<ChangeReader>().TryAddSingleton<SharedPages>();
         services.AddSingleton<ChangesEndpoint>();
         services.AddSingleton<ListEndpoints>();
         services.AddSingleton<ClusterEndpoints>();

@@ -264,7 +264,14 @@ public static class KvSiloBuilderExtensions
         services.AddMeasured(ChangeMetrics.Nodes);
         services.AddLifecycle<NodeJournals>();
         services.AddSingleton<JournalCalls>().AddSingleton<Watchers>().AddSingleton<LatestStates>().AddSingleton<ShownStates>();
-        services.AddSingleton<FeedListing>().AddSingleton<FeedFollowing>().AddSingleton<FeedReader>();
+        services.AddSingleton<FeedListing>().AddSingleton<FeedFollowing>();
+        services.AddMeasured(FeedMetrics.Nodes);
+        // The node's front door uses this one too.
+        services.AddSingleton(provider => new SharedPages(provider.GetRequiredService<TimeProvider>())
+        {
+            MaxFollowers = options.MaxWatchers - 1,
+            OnShared = static count => ChangeMetrics.Delivered.Add(count),
+        });
     }
 
     private static void AddReplication(this IServiceCollection services, ReplicationOptions options)

@@ -66,6 +66,18 @@ internal sealed record FeedCursor(long RingVersion, ImmutableSortedDictionary<ul
 
     public FeedCursor Distrust() => WithEach(static node => node.Distrust());
 
+    /// <summary>
+    /// Moves the start of a reader up to a round time shortly before its position. Readers that began at different times then come to equal
+    /// cursors, and can share pages. A write from before that time is still known as delivered, once a quorum's journals have it.
+    /// </summary>
+    public FeedCursor Rounded()
+    {
+        const long Second = 1_000_000;
+        var start = ((Nodes.Values.Max(static node => node.Position.Number) / Second) - 2) * Second;
+        return Listing is not null || Rewind is not null ? this : WithEach(node =>
+            node.IsStart ? node with { DeliveredAfter = Math.Max(node.DeliveredAfter, Math.Min(start, node.Position.Number)) } : node);
+    }
+
     public string Write(string bucket)
     {
         var bytes = new ArrayBufferWriter<byte>();

@@ -22,7 +22,7 @@ namespace OrleansKv.Services.Changes;
 /// </summary>
 internal sealed class FeedReader(
     Peers peers, BucketLookup buckets, NodeCatalog catalog, NodeJournals journals, FeedListing listing, FeedFollowing following,
-    Watchers watchers, ChangesOptions options)
+    Watchers watchers, SharedPages shared, ChangesOptions options)
 {
     /// <summary>Bounds the memory of the pages that are being made.</summary>
     private const int MaxSteps = 32;
@@ -32,6 +32,9 @@ internal sealed class FeedReader(
 
     private readonly Queue<TaskCompletionSource> _queued = new();
     private int _steps;
+
+    /// <summary>The readers at this node, with those that share the request of another.</summary>
+    public int Readers => journals.Readers + shared.Followers;
 
     /// <summary>A page with a cursor, or an error. It may be called on any thread.</summary>
     public async Task<FeedPage> ReadAsync(FeedQuery query, string? since, TimeSpan wait, CancellationToken cancellationToken)
@@ -86,6 +89,7 @@ internal sealed class FeedReader(
             var mayRelyOnPolls = wait - peers.Time.GetElapsedTime(began) > Recheck && query.Detail != FeedDetail.Records;
             var page = (mayRelyOnPolls && busySince == began ? watcher?.FindIdle(cursor!, peers.Ring.Snapshot.Version) : null)
                 ?? await StepAsync(query, cursor, isFromNow, stuck, token) with { HasCells = query.HasCells };
+            if (mayRelyOnPolls) page = page with { Next = page.Next?.Rounded() };
             if (page.Items.Count > 0) return page with { Error = null, More = page.More || stuck.Count > 0 };
             if (page.Error == FeedErrors.Off && peers.Time.GetElapsedTime(busySince) < Recheck)
             {

@@ -110,7 +110,8 @@ public sealed class ChangesTests : ApiTest
         using var first = await OpenAsync();
         using var second = await OpenAsync();
         var poll = GetAsync(Path + "?wait=60");
-        await Eventually.TrueAsync(() => Task.FromResult(Cluster.Requests.Count == 5), "three watchers wait");
+        // The two streams have the same cursor, and share a request.
+        await Eventually.TrueAsync(() => Task.FromResult(Cluster.Requests.Count == 4), "three watchers wait");
         Assert.Contains("watchers", await ProblemAsync(await GetAsync(Path), HttpStatusCode.ServiceUnavailable, "overloaded"));
         await AssertReconnectsAsync("overloaded");
         Assert.Equal(HttpStatusCode.NoContent, (await PutAsync(Object("k"), [1])).StatusCode);

@@ -48,6 +48,37 @@ public sealed class ClusterFeedTests(PostgresServer server) : IDisposable
             $"{count} readers wait");
     }
 
+    [Fact]
+    public async Task Watchers_that_began_at_different_times_get_each_change_once_and_come_to_share_their_reads()
+    {
+        await using var kv = await StartAsync(3, static (_, _) => { });
+        var cursors = new List<string?>();
+        for (var i = 0; i < 10; i++)
+        {
+            await kv.PutAsync(("b", $"early{i}"), "");
+            cursors.Add((await ReadAsync(kv, new(ChangesRequest.Now))).Next);
+        }
+
+        var (seen, written) = (cursors.ConvertAll(static _ => new List<string>()), new List<string>());
+        await Eventually.TrueAsync(async () =>
+        {
+            written.Add($"late{written.Count}");
+            await Task.WhenAll(Enumerable.Range(0, cursors.Count).Select(FollowAsync).Append(kv.PutAsync(("b", written[^1]), "")));
+            return cursors.Distinct().Count() == 1;
+        }, "all watchers have the same cursor");
+        Assert.All(seen, keys => Assert.Equal(written, keys));
+
+        async Task FollowAsync(int watcher)
+        {
+            while (!seen[watcher].Contains(written[^1]))
+            {
+                var page = await ReadAsync(kv, new(cursors[watcher], "late", Wait: ChangesRequest.MaxWait));
+                seen[watcher].AddRange(page.Changes.Select(static change => change.Key));
+                cursors[watcher] = page.Next;
+            }
+        }
+    }
+
     [Theory]
     [Trait("Part", "slow")]
     [InlineData(false)]

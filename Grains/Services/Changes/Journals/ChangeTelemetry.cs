@@ -29,8 +29,4 @@ internal static class ChangeMetrics
     public static readonly ObservableGauge<long> Bytes = KvMetrics.Meter.CreateObservableGauge(
         "kv.changes.journal.size", static () => Nodes.Measure(static node => node.All.Sum(static journal => journal.Bytes)), "By",
         "The size of a node's change journals.");
-
-    public static readonly ObservableGauge<long> Readers = KvMetrics.Meter.CreateObservableGauge(
-        "kv.changes.watchers", static () => Nodes.Measure(static node => node.Readers), "{request}",
-        "Requests for changes that run or wait at a node.");
 }
