@@ -6,6 +6,10 @@ namespace OrleansKv.Backup;
 [Alias("kv.ICutGrain")]
 internal interface ICutGrain : IGrainWithStringKey
 {
+    /// <summary>Pauses the node's parallel commits, and waits for the decisions of those under way. From feature level 3 on.</summary>
+    [Alias("Announce")]
+    ValueTask<bool> AnnounceAsync();
+
     /// <summary>
     /// Notes the node's state, and holds its votes until the release or the end of the lease. False if it keeps no history.
     /// </summary>

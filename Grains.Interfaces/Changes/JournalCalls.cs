@@ -34,7 +34,12 @@ internal sealed record JournalRequest(
     [property: Id(1)] JournalPosition? After,
     [property: Id(2)] string Prefix,
     [property: Id(3)] int MaxKeys,
-    [property: Id(4)] TimeSpan Wait = default);
+    [property: Id(4)] TimeSpan Wait = default)
+{
+    /// <summary>Whether the end must cover the acknowledged transactions whose keys are not settled yet.</summary>
+    [Id(5)]
+    public bool SettlesIntents { get; init; }
+}
 
 /// <summary>Entries of a journal.</summary>
 /// <param name="Status">Whether they follow the requested position.</param>

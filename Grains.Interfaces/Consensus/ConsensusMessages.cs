@@ -190,6 +190,9 @@ internal enum RegisterAction
 
     /// <summary>Lets the value expire now, if it would by the amount, in Unix milliseconds.</summary>
     Evict,
+
+    /// <summary>Answers "done" if the key has an intent of the transaction whose number is the amount, and else "missing".</summary>
+    FindIntent,
 }
 
 /// <summary>A change function of CASPaxos, as data.</summary>
@@ -251,17 +254,22 @@ internal sealed record RegisterOperation([property: Id(0)] RegisterAction Action
     [Id(14)]
     public TableChange? Table { get; init; }
 
+    /// <summary>Whether it waits only briefly for another transaction, because its coordinator must hear of that.</summary>
+    [Id(15)]
+    public bool WaitsBriefly { get; init; }
+
     /// <summary>Whether it may give the key a new value. A settle does not count, since its prepare did.</summary>
     public bool Writes() => Action switch
     {
-        RegisterAction.Read or RegisterAction.Peek or RegisterAction.Settle => false,
+        RegisterAction.Read or RegisterAction.Peek or RegisterAction.Settle or RegisterAction.FindIntent => false,
         RegisterAction.Check or RegisterAction.AtLeast or RegisterAction.AtMost => false,
         RegisterAction.Prepare => Part!.Steps.Any(static step => step.Writes()),
         _ => true,
     };
 
     /// <summary>Whether it may change the register in a way that is not decided yet.</summary>
-    public bool TakesBallot() => Action is not (RegisterAction.Read or RegisterAction.Peek or RegisterAction.Settle);
+    public bool TakesBallot() =>
+        Action is not (RegisterAction.Read or RegisterAction.Peek or RegisterAction.Settle or RegisterAction.FindIntent);
 
     public long Bytes() => (Restored?.Bytes() ?? Content?.Value.Length ?? Commands?.Bytes() ?? Part?.Bytes() ?? Table?.Manifest.Length ?? 0)
         + (Doubts?.Sum(static doubt => doubt.Bytes()) ?? 0);

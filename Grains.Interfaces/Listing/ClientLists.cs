@@ -173,4 +173,8 @@ internal sealed record HeldNames(
     /// <summary>The node may have forgotten keys, or that the bucket has changed its kind.</summary>
     [Id(5)]
     internal bool IsUnsure { get; init; }
+
+    /// <summary>It had intents of a transaction that may be acknowledged. Only a later page is sure to show those writes.</summary>
+    [Id(6)]
+    internal bool MetIntents { get; init; }
 }

@@ -28,6 +28,10 @@ internal enum ScanDetail
 [GenerateSerializer, Immutable, Alias("kv.ScanDone")]
 internal sealed record ScanDone([property: Id(0)] ImmutableArray<ScannedRange> Ranges, [property: Id(1)] long Next) : LinkMessage
 {
+    /// <inheritdoc cref="Listing.HeldNames.MetIntents"/>
+    [Id(2)]
+    public bool MetIntents { get; init; }
+
     public override long Bytes() => Ranges.Sum(static range => range.Keys.Sum(static key => 16 + (3L * key.Name.Length)));
 }
 

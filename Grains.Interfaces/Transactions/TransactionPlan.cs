@@ -38,7 +38,7 @@ internal sealed record TransactionPlan(ImmutableArray<KeySteps> Keys)
 }
 
 /// <summary>How a plan ended.</summary>
-/// <param name="Error">Null if it committed, or if <see cref="TransactionPlan.Then"/> rolled it back.</param>
+/// <param name="Error">Null if it committed, or if <see cref="TransactionPlan.Then"/> or a command's limit rolled it back.</param>
 /// <param name="Answers">
 /// One for each key of the plan, with the answers of its steps; null if the key gave none. A key that refused has the kind of the refusal,
 /// and the step's index as its number. Empty if the error has no such cause.

@@ -8,8 +8,7 @@ using OrleansKv.Transactions;
 namespace OrleansKv.Coordination;
 
 /// <summary>Runs the admitted transactions of all doors, each in the cheapest way that suits it.</summary>
-internal sealed class TransactionRunner(
-    Peers peers, RequestRunner runner, BucketLookup buckets, Registers registers, TableChoice tables, LockQueue queue)
+internal sealed class TransactionRunner(TransactionServices services, RequestRunner runner, BucketLookup buckets, LockQueue queue)
 {
     private static readonly KindCheck IsLinearizable = static (name, bucket) =>
         bucket.Consistency == Consistency.Linearizable ? null : $"A transaction needs linearizable buckets, and '{name}' is not one.";
@@ -23,7 +22,7 @@ internal sealed class TransactionRunner(
         {
             if (await FindAllAsync(plan.Keys, plan.Timeout, plan.NotAfter, found) is { } refusal) return new(refusal, []);
             var checkedPlan = plan.Then is null ? plan : plan with { Then = ThenAsync };
-            var run = new TransactionRun(peers, registers, tables, checkedPlan, [.. found]);
+            var run = new TransactionRun(services, checkedPlan, [.. found]);
             var result = await run.TryWithoutLocksAsync() ?? await queue.RunAsync(run);
             if (result.Error?.Outcome == FailureOutcome.Unknown) ConsensusMetrics.Unknown.Add(1);
             return refused is null ? result : new(refused, []);

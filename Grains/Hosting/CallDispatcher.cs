@@ -20,7 +20,7 @@ internal sealed class CallDispatcher(
     {
         if (message is ConsensusRequest request)
             _ = consensus.ServeAsync(link, id, request);
-        else if (message is ReadCall or StoreCall or MintCall or BulkCall or ScanCall or BroadcastCall
+        else if (message is ReadCall or StoreCall or MintCall or BulkCall or ScanCall or BroadcastCall or VotesCall
             or YieldCall or ReturnCall or ResignCall)
             _ = ServeAsync(link, id, message);
         else
@@ -40,6 +40,7 @@ internal sealed class CallDispatcher(
                 StoreCall(var range, var merge) => new MergeDone(await (writer?.MergeAsync(merge) ?? peers.Own(range).MergeAsync(merge))),
                 MintCall mint => await MintAsync(link, id, mint),
                 BulkCall bulk => await new BulkReplicas(peers).ServeAsync(bulk),
+                VotesCall votes => new VotesDone(await consensus.CollectAsync(votes, isSent: true)),
                 ScanCall keys => await scan.ServeAsync(keys),
                 BroadcastCall command => await broadcast.ServeAsync(command),
                 YieldCall(var node, var range, var ticket) { Tenure: var tenure } => new RoleReply(

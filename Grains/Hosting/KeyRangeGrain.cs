@@ -5,6 +5,7 @@ using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Coordination.Reads;
 using OrleansKv.Coordination.Roles;
+using OrleansKv.Coordination.Transactions;
 using OrleansKv.Handoff;
 using OrleansKv.Listing;
 using OrleansKv.Pinning;
@@ -90,7 +91,7 @@ internal sealed class KeyRangeGrain(
         services.GetService<RangeReapers>()?[id.Range] = new RangeReaper(_replica, Indexes, _check, _reaping, peers);
         _reapedVersions = new(_replica, Indexes, _check, completeness, buckets, peers, Get<AntiEntropyOptions>().CallTimeout);
         services.GetService<ReapedVersionsByRange>()?[id.Range] = _reapedVersions;
-        _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, buckets, node.Deletions, logger);
+        _listing = new(id, _replica.Reads, Indexes, completeness, buckets, node.Deletions, new(Get<AcknowledgedIntents>), logger);
         _backup = new ReplicaBackup(_replica, range, Indexes, completeness, Get<TransferPace>(), services.GetService<NodeHistory>());
         links.Add(id.Range, new RangeConsensus(acceptor, Indexes, peers, links, Get<AnswerPages>(), Get<ScriptThreads>()));
         services.GetService<NodeScan>()?.Add(id.Range, new ReplicaScan(id.Range, _replica.Reads, Indexes, node.Deletions, time));

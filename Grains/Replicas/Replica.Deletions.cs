@@ -93,8 +93,10 @@ internal sealed partial class Replica
         {
             foreach (var key in page)
             {
-                if (StoredIntents.PossibleValues(await Reads.ReadSoundAsync(key)).Any(each => each.Written > node.Deletions.CutoffOf(key)))
-                    return true;
+                var set = await Reads.ReadSoundAsync(key);
+                if (StoredIntents.PossibleValues(set).Any(each => each.Written > node.Deletions.CutoffOf(key))) return true;
+                // The recovery of a parallel commit must find even a lock without a write.
+                if (StoredIntents.IntentOf(set)?.Owner.IsParallel() == true) return true;
                 await Task.Yield();
             }
         }

@@ -19,8 +19,8 @@ namespace OrleansKv.Redis.Listener.Pipelines;
 /// <param name="isStrict">Whether no command may overtake another.</param>
 internal sealed class PipelineOrder(bool isStrict)
 {
-    /// <summary>The round trips among replicas that a transaction takes.</summary>
-    private const int TransactionRounds = 4;
+    /// <summary>A transaction that writes is answered after one round or two, but stores each key twice.</summary>
+    private const int WriteRounds = 2;
 
     /// <summary>A longer chain keeps the replicas busier between its rounds, but holds its keys for longer.</summary>
     private const int MaxChain = 512;
@@ -75,7 +75,7 @@ internal sealed class PipelineOrder(bool isStrict)
     {
         if (_held == 0 || first.Place.Previous is not null || !WaitsForAll(first)) return null;
         var (chain, keys) = (new List<QueuedWork>(), new HashSet<ScriptKey>());
-        var (rounds, length, run, commands) = (0, 0, 0L, 0);
+        var (rounds, length, run, commands, writes) = (0, 0, 0L, 0, false);
         for (var place = first.Place; place?.Value is { IsTaken: false, MayJoin: true } work; place = place.Next)
         {
             keys.UnionWith(work.Keys);
@@ -83,12 +83,13 @@ internal sealed class PipelineOrder(bool isStrict)
                 || (commands += work.Batch.Commands.Length) > MaxChain || (maxBytes -= work.Bytes) < 0) break;
             chain.Add(work);
             if (!WaitsForAll(work)) continue;
-            if (work.Run != run) rounds += work.IsJoint ? TransactionRounds : 1;
+            writes |= work.Writes;
+            if (work.Run != run) rounds += work.HoldsUpWrites ? WriteRounds : 1;
             (length, run) = (chain.Count, work.Run);
         }
 
         // One key's proposer runs its commands in one round. But it goes on after one that meets a limit, and strict order must not.
-        return rounds > TransactionRounds && (isStrict || keys.Count > 1) ? chain[..length] : null;
+        return rounds > (writes ? WriteRounds : 1) && (isStrict || keys.Count > 1) ? chain[..length] : null;
     }
 
     private bool WaitsForAll(QueuedWork work) => isStrict || work.WaitsForAll;

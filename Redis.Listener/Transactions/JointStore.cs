@@ -22,8 +22,6 @@ internal sealed class JointStore(
     private static readonly CommandResult KeysNotFound = new(
         new RequestError(KvErrorCode.Overloaded, "Each run asked for other keys. Pass a script's keys in KEYS.").NotDone());
 
-    private static readonly ImmutableArray<KeySteps>? NoMoreSteps = ImmutableArray<KeySteps>.Empty;
-
     /// <summary>A move between two values of the largest size always fits.</summary>
     private long MaxWrittenBytes => Math.Max(TransactionRequest.MaxBytes, 2L * limits.MaxValueBytes);
 
@@ -33,11 +31,7 @@ internal sealed class JointStore(
         using var place = batch.OnlyReads ? null : await store.QueueAsync(batch, caller);
         if (place is not null) caller = caller with { Place = place };
         if (SplitBatch.Of(batch) is not { } split) return await ComputeAsync(batch, arrivedAt, caller);
-        var plan = new KeysPlan([.. split.Steps()], batch)
-        {
-            Then = static staged => new(SplitBatch.LimitErrorIn(staged) is null ? NoMoreSteps : null),
-        };
-        var (error, answers) = await store.RunAsync(plan, arrivedAt, caller);
+        var (error, answers) = await store.RunAsync(new KeysPlan([.. split.Steps()], batch), arrivedAt, caller);
         if (error is not null) return new(error);
         return SplitBatch.LimitErrorIn(answers) is { } limit
             ? new(StoreErrors.Aborted(limit))

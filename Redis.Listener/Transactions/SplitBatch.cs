@@ -50,7 +50,7 @@ internal sealed class SplitBatch(KeyBatch batch)
 
     /// <summary>The first of the <see cref="LimitErrors"/> in the answers to <see cref="Steps"/>; null for none.</summary>
     public static byte[]? LimitErrorIn(ImmutableArray<RegisterAnswer?> answers) =>
-        answers.SelectMany(static answer => answer!.Steps!.Value[0].Replies!.Value.Items).FirstOrDefault(LimitErrors.Has);
+        answers.SelectMany(static answer => answer?.Steps!.Value[0].Replies!.Value.Items ?? []).FirstOrDefault(LimitErrors.Has);
 
     /// <summary>The same command for each of its keys. Null if it has no such form, as an MSET that lacks a value.</summary>
     private static IEnumerable<byte[][]>? PartsOf(ParsedCommand command)

@@ -60,6 +60,7 @@ internal sealed class RollingUpgrade(ProcessCluster cluster, string released) : 
         foreach (var process in processes)
         {
             await using var load = Load.Start([.. Nodes.Append(0).Except([process]).Select(cluster.UrlOf)], accessKey: cluster.Key);
+            await using var transfers = new TransferLoad([.. Nodes.Except([process]).Select(cluster.UrlOf)], "counts", cluster.Key);
             await load.AwaitAsync(300);
             await cluster.DoAsync("restart", process == 0 ? "front-door" : $"node-{process}");
             await cluster.AwaitWholeAsync();
@@ -68,6 +69,7 @@ internal sealed class RollingUpgrade(ProcessCluster cluster, string released) : 
             Assert.Empty(await load.StopAndFindLostAsync(cluster.UrlOf(process)));
             Assert.True(load.Errors.Count == 0, string.Join('\n', load.Errors));
             _written.AddRange(load.Acknowledged);
+            await transfers.StopAndCheckAsync();
             await CountByTransactionsAsync();
             Assert.Equal(Nodes.Select(_ => level), await LevelsAsync());
         }

@@ -40,8 +40,7 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
             .Add(merge.RingVersion).Add(merge.StandIn).Add(merge.IsNewWrite, merge.Replaces).Add(merge.RepairTicket)
             .Add(merge.KindVersion),
         MergeDone done => Add(PackedKind.MergeDone).Add((long)done.Status),
-        ConsensusRequest call => Add(PackedKind.ConsensusRequest).Add((long)call.Step).Add(call.Range).Add(call.RingVersion).Add(call.N)
-            .Add(call.Key).Add(call.Ballot).Add(call.Known).Add(call.Proposal).Add(call.Operation).Add(call.CopyVersion),
+        ConsensusRequest call => Add(PackedKind.ConsensusRequest).Add(call),
         ConsensusReply reply => Add(PackedKind.ConsensusReply).Add((long)reply.Status).Add(reply.Ballot).Add(reply.Accepted)
             .AddRare(reply.Names).Add(reply.Answer).Add(reply.Now).AddRare(reply.Copy).AddRare(reply.Keys),
         BulkProbeCall call => Add(PackedKind.BulkProbeCall).Add(call.Bucket).Add(call.CompleteUpTo)
@@ -56,8 +55,15 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
         BulkMergeCall call => Add(PackedKind.BulkMergeCall).Add(call.Bucket).Add((long)call.Conflict)
             .Add(call.Sets, static (to, each) => to.Add(each)).Add(call.KindVersion),
         BulkMergeDone done => Add(PackedKind.BulkMergeDone).Add(done.Answers, static (to, status) => to.Add((long)status)),
+        VotesCall call => Add(PackedKind.VotesCall).Add(call.Reads, static (to, read) => to.Add(read)).Add(call.MaxBytes)
+            .Add(call.IsAtomic),
+        VotesDone done => Add(PackedKind.VotesDone).Add(done.Votes, static (to, vote) =>
+            to.Add(vote.Ballot).Add((long)vote.Standing).Add(vote.Term).Add(vote.Floor).Add(vote.Accepted)),
         _ => Add(PackedKind.Other).AddRare(message),
     };
+
+    private BatchPacker Add(ConsensusRequest call) => Add((long)call.Step).Add(call.Range).Add(call.RingVersion).Add(call.N)
+        .Add(call.Key).Add(call.Ballot).Add(call.Known).Add(call.Proposal).Add(call.Operation).Add(call.CopyVersion);
 
     private BatchPacker Add(WriteCommand write) => Add(write.Key).Add(write.Content).Add(write.Context).Add((long)write.Conflict)
         .Add(write.Precondition).Add(write.Known).Add(write.RingVersion).Add(write.Deadline.UtcTicks).Add(write.StandIn)
@@ -70,7 +76,9 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
     /// <summary>The same for the fingerprint of a replaced record.</summary>
     private BatchPacker Add(bool isSet, ulong replaces) => replaces == 0 ? Add(isSet) : Add(isSet ? 3L : 2L).Add((long)replaces);
 
-    private BatchPacker Add(RegisterOperation? operation) => operation is null ? Add(false) : Add(true).Add((long)operation.Action)
+    /// <summary>2 in the place of the flag marks one that waits briefly.</summary>
+    private BatchPacker Add(RegisterOperation? operation) => operation is null ? Add(false) : Add(operation.WaitsBriefly ? 2L : 1L)
+        .Add((long)operation.Action)
         .Add(operation.Content).Add(operation.Condition).Add(operation.Ttl).Add(operation.Amount).Add((long)operation.Id)
         .Add(operation.Restored).AddRare(operation.Doubts).Add(operation.Deadline).Add(operation.KeepsExpiry).Add(operation.CopySince)
         .Add(operation.Commands).Add(operation.Part).Add(operation.Verdict).Add(operation.Table);
@@ -80,11 +88,14 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
 
     private BatchPacker Add(Verdict? verdict) => verdict is null ? Add(false) : Add(true).Add(verdict.Id).Add(verdict.IsCommitted);
 
-    private BatchPacker Add(TableChange? change) => change is null ? Add(false) : Add(true)
+    private BatchPacker Add(TableChange? change) => change is null ? Add(false) : AddLastTerm(change.LastTerm)
         .Add((long)change.Action).Add(change.Number).Add(change.IdleAfter).Add(change.Manifest);
 
     private BatchPacker Add(TransactionId? id) =>
-        id is null ? Add(false) : Add(true).Add(id.N).Add(id.Table).Add(id.Number).Add(id.Started);
+        id is null ? Add(false) : AddLastTerm(id.LastTerm).Add(id.N).Add(id.Table).Add(id.Number).Add(id.Started);
+
+    /// <summary>It takes the place of the flag. Without a term, the bytes are those of release 0.3.0.</summary>
+    private BatchPacker AddLastTerm(long term) => term == 0 ? Add(true) : Add(2L).Add(term);
 
     private BatchPacker Add(RegisterAnswer? answer) => answer is null ? Add(false) : Add(true).Add((long)answer.Kind)
         .Add(answer.Revision).Add(answer.Number).Add(answer.Content).Add(answer.Written.Value).Add(answer.Replies)

@@ -44,6 +44,8 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
         PackedKind.BulkMergeCall =>
             new BulkMergeCall(Text(), (ConflictPolicy)Number(), List(static source => source.Merge())) { KindVersion = NumberOrNull() },
         PackedKind.BulkMergeDone => new BulkMergeDone(List(static source => (WriteStatus)source.Number())),
+        PackedKind.VotesCall => new VotesCall(List(static source => source.Request()), Number(), Flag()),
+        PackedKind.VotesDone => new VotesDone(List(static source => source.Vote())),
         PackedKind.Other => Rare<LinkMessage>()!,
         _ => throw Damaged(),
     };
@@ -83,7 +85,7 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
     {
         Known = Number(),
         Proposal = Proposal(),
-        Operation = Flag() ? Operation() : null,
+        Operation = Operation(),
         CopyVersion = NumberOrNull(),
     };
 
@@ -97,8 +99,11 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
         Keys = Rare<ImmutableArray<KeyDigest>?>(),
     };
 
-    private RegisterOperation Operation() => new((RegisterAction)Number())
+    private KeyVote Vote() => new(Number(), (VoteStanding)Number(), Number(), Number(), Proposal());
+
+    private RegisterOperation? Operation() => Number() is not (not 0 and var kind) ? null : new((RegisterAction)Number())
     {
+        WaitsBriefly = kind == 2,
         Content = Content(),
         Condition = Condition(),
         Ttl = Number(),
@@ -112,7 +117,9 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
         Commands = Number() is not 0 and var flag ? Commands() with { IsTransaction = flag == 2 } : null,
         Part = Flag() ? Part() : null,
         Verdict = Flag() ? new(TransactionId()!, Flag()) : null,
-        Table = Flag() ? new((TableAction)Number(), Number()) { IdleAfter = Number(), Manifest = Value() } : null,
+        Table = LastTerm() is { } term
+            ? new((TableAction)Number(), Number()) { LastTerm = term, IdleAfter = Number(), Manifest = Value() }
+            : null,
     };
 
     private RegisterAnswer Answer() => new((AnswerKind)Number(), Number(), Number(), Content(), new(Number()), Strings())
@@ -121,7 +128,7 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
         Holder = TransactionId(),
     };
 
-    private KeyPart Part() => new(Steps(static source => source.Flag() ? source.Operation() : throw Damaged()), Number())
+    private KeyPart Part() => new(Steps(static source => source.Operation() ?? throw Damaged()), Number())
     {
         Owner = TransactionId(),
         Written = Number(),
@@ -132,7 +139,14 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
     private ImmutableArray<T> Steps<T>(Func<BatchUnpacker, T> read) =>
         RuntimeHelpers.TryEnsureSufficientExecutionStack() ? List(read) : throw Damaged();
 
-    private TransactionId? TransactionId() => Flag() ? new(Int(), Int(), Number(), Number()) : null;
+    private TransactionId? TransactionId() => LastTerm() is { } term ? new(Int(), Int(), Number(), Number()) { LastTerm = term } : null;
+
+    private long? LastTerm() => Number() switch
+    {
+        0 => null,
+        1 => 0,
+        _ => Number(),
+    };
 
     private Proposal? Proposal() => Flag() ? new(Number(), new(Number()), Content()!, Content()!) : null;
 

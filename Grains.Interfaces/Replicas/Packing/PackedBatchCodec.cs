@@ -25,6 +25,8 @@ internal enum PackedKind
     BulkMintDone,
     BulkMergeCall,
     BulkMergeDone,
+    VotesCall,
+    VotesDone,
 }
 
 [RegisterSerializer]

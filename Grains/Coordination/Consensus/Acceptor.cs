@@ -103,6 +103,17 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         return Replica.Reads.TryRead(request.Key, request.RingVersion) is { } read ? VoteOf(request, state, read, isSent) : null;
     }
 
+    /// <summary>The term of a promise that is stored, after all accepts of earlier terms; else 0. On any thread.</summary>
+    public long TermOf(string bucket) =>
+        _buckets.TryGetValue(bucket, out var state) && state.Promise.Durable is var term && term == state.Promise.Ballot ? term : 0;
+
+    /// <summary>For a quorum read of all replicas: the record even if it may be a copy, and the ballot 0 for none.</summary>
+    public async ValueTask<ConsensusReply> ShowAsync(ConsensusRequest request, bool isSent)
+    {
+        if (StateOf(request.Key.Bucket) is { IsLoaded: false } state) await LoadAsync(state);
+        return Abstain(request) ?? RecordOf(request, await Replica.Reads.ReadAsync(request.Key, request.RingVersion), isSent);
+    }
+
     /// <summary>Whether a record that was read before this call is known to be a vote (invariant 7). On any thread.</summary>
     public bool IsVote(string bucket, long ballot) => _buckets.TryGetValue(bucket, out var state) && state.IsLoaded && state.IsVote(ballot);
 
@@ -135,10 +146,14 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
     private bool MayTell(ConsensusRequest request) =>
         Abstain(request) is null && node.History?.HasCut != true && !Replica.Reads.IsUnsure(request.Key.Bucket, request.RingVersion);
 
-    private ConsensusReply VoteOf(ConsensusRequest request, AcceptorState state, ReadReply read, bool isSent)
+    private ConsensusReply VoteOf(ConsensusRequest request, AcceptorState state, ReadReply read, bool isSent) =>
+        RecordOf(request, read, isSent) is var reply && state.IsVote(reply.Ballot) ? reply : ConsensusReply.NoVote;
+
+    private ConsensusReply RecordOf(ConsensusRequest request, ReadReply read, bool isSent)
     {
-        if (read is not { Status: ReadStatus.Found, IsUnsure: false, Set: { } record } || !MayTell(request)) return ConsensusReply.NoVote;
-        if (!record.IsRegister() || !state.IsVote(RegisterRecords.BallotOf(record))) return ConsensusReply.NoVote;
+        if (read.IsUnsure || !MayTell(request)) return ConsensusReply.NoVote;
+        if (read.Status == ReadStatus.Missing) return ConsensusReply.Ok;
+        if (read is not { Status: ReadStatus.Found, Set: { } record } || !record.IsRegister()) return ConsensusReply.NoVote;
         // The coordinator may have missed the deletion.
         if (node.Deletions.CutoffOf(request.Key) is > 0 and var cutoff && record.Siblings[0].Written.UnixMilliseconds <= cutoff)
             return ConsensusReply.NoVote;
@@ -239,7 +254,7 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
     {
         public long Ballot { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-        public long Durable { get; set; }
+        public long Durable { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
         public Task<WriteStatus>? Raising { get; set; }
 

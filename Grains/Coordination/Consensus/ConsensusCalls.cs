@@ -49,6 +49,35 @@ internal sealed class ConsensusCalls(Peers peers, NodeLinks links, ILogger<Conse
     public ConsensusReply? TryLearn(ConsensusRequest request) =>
         _ranges.TryGetValue(request.Range, out var range) ? range.Acceptor.TryLearn(request, isSent: false) : null;
 
+    /// <summary>This node's votes on several keys; the default if it cannot give one of them.</summary>
+    /// <remarks><paramref name="isSent"/>: whether they go to another node.</remarks>
+    public async ValueTask<ImmutableArray<KeyVote>> CollectAsync(VotesCall call, bool isSent)
+    {
+        var (votes, room) = (ImmutableArray.CreateBuilder<KeyVote>(call.Reads.Length), call.MaxBytes);
+        foreach (var read in call.Reads)
+        {
+            try
+            {
+                if (!_ranges.TryGetValue(read.Range, out var range) || await range.ShowAsync(read, isSent) is not { } vote) return default;
+                if ((room -= vote.Accepted?.Bytes() ?? 0) < 0) return default;
+                votes.Add(vote);
+            }
+            catch (IOException exception)
+            {
+                logger.StepFailed(read.Step, read.Range, exception.Reason());
+                return default;
+            }
+        }
+
+        var all = votes.MoveToImmutable();
+        return !call.IsAtomic || all.Length == 1 || Learner.AreUnchanged(all, await CollectAsync(BallotsOf(call), isSent)) ? all : default;
+    }
+
+    /// <summary>The same question, without the records.</summary>
+    public static VotesCall BallotsOf(VotesCall call) => new(
+        ImmutableArray.CreateRange(call.Reads, static read => read.Known == long.MaxValue ? read : read with { Known = long.MaxValue }),
+        MaxBytes: 0, IsAtomic: false);
+
     /// <inheritdoc cref="RangeConsensus.JudgeAsync"/>
     public ValueTask<VoteKind> JudgeAsync(int range, ObjectKey key, long ballot) => _ranges[range].JudgeAsync(key, ballot);
 

@@ -33,7 +33,8 @@ internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers 
     {
         var (table, turn) = (peers.Replicas, Interlocked.Increment(ref _reads));
         var range = KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, table.Ring.KeyRanges);
-        if (MayLearn(read, turn) && !table.Ring.Moves(range) && Begin(target, table, range, turn) is { } round)
+        var isWorthTrying = _misses < MaxMisses || turn % MaxMisses == 0;
+        if (isWorthTrying && MayLearn(read) && !table.Ring.Moves(range) && Begin(target, table, range, turn) is { } round)
         {
             var result = await round.Task is { } chosen ? ResultOf(target.Key, chosen, read) : null;
             _misses = Math.Clamp(_misses + (result is null ? 1 : -1), 0, MaxMisses);
@@ -46,10 +47,11 @@ internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers 
     /// <summary>
     /// WATCH has no commands. What it remembers of a missing key depends on the proposer's ballots, and scripts run on its threads.
     /// </summary>
-    private bool MayLearn(RegisterOperation read, uint turn) =>
+    public bool MayLearn(RegisterOperation read) =>
         read.Commands is null or { Commands.IsEmpty: false, Watched: null } && Register.EffortOf(read) is null
-        && peers.Level >= FeatureLevel.PeerProof && peers.Clocks?.IsChecked != false
-        && (_misses < MaxMisses || turn % MaxMisses == 0);
+        && peers.Level >= FeatureLevel.PeerProof && peers.Clocks?.IsChecked != false;
+
+    public static bool IsSound(Proposal? sent) => sent is null || (ValueChecksum.Verify(sent.Content) && ValueChecksum.Verify(sent.Notes));
 
     /// <summary>Null if it is known without a message that the round would fail.</summary>
     private Round? Begin(DataTarget target, ReplicaTable table, int range, uint turn)
@@ -74,7 +76,7 @@ internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers 
     }
 
     /// <summary>Gossip takes seconds to notice a dead or frozen node.</summary>
-    private Predicate<ReplicaReference> IsLateOrDown => field ??= home =>
+    public Predicate<ReplicaReference> IsLateOrDown => field ??= home =>
         home.Calls.WasLate(peers.Time) || !links.IsUp(home.Node) || peers.StandingOf(home.Node).IsLate();
 
     /// <summary>A replica that is slower than usual is not waited for. The proposer asks all, and takes the fastest.</summary>
@@ -89,23 +91,22 @@ internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers 
             // A failure comes at once, and would make a dead node pass for the fastest.
             if (reply.Status is not (ConsensusStatus.Silent or ConsensusStatus.Down) || took >= patience)
                 home.Calls.Latency(isLarge: false).Record(took);
-            var isSound = reply.Accepted is not { } sent || (ValueChecksum.Verify(sent.Content) && ValueChecksum.Verify(sent.Notes));
             // Between two answers that are far apart, the first acceptor could lose its disk and be rebuilt without its vote.
-            round.Count(isSound && took < peers.Options.ReplicaTimeout ? reply : ConsensusReply.NoVote);
+            round.Count(IsSound(reply.Accepted) && took < peers.Options.ReplicaTimeout ? reply : ConsensusReply.NoVote);
         });
     }
 
-    /// <summary>Null if the proposer must answer.</summary>
-    private RegisterResult? ResultOf(ObjectKey key, Proposal chosen, RegisterOperation read)
+    /// <summary>Runs a read on a chosen state, which is null for a key without a record. Null if the proposer must answer.</summary>
+    public RegisterResult? ResultOf(ObjectKey key, Proposal? chosen, RegisterOperation read)
     {
-        if (read.Commands is null) return ResultOf(key, chosen, read, commands: default);
+        if (read is { Commands: null, Part: null }) return ResultOf(key, chosen, read, commands: default);
         if (!_randoms.TryDequeue(out var random)) random = new Random((int)links.NextRandom());
         var result = ResultOf(key, chosen, read, new CommandContext(Now: 0, peers.Options.MaxValueBytes, IsResp3: false, random));
         _randoms.Enqueue(random);
         return result;
     }
 
-    private RegisterResult? ResultOf(ObjectKey key, Proposal chosen, RegisterOperation read, CommandContext commands)
+    private RegisterResult? ResultOf(ObjectKey key, Proposal? chosen, RegisterOperation read, CommandContext commands)
     {
         var now = peers.Time.GetUtcNow();
         var register = new Register(chosen, floor: 0, peers.Deletions.CutoffOf(key)) { CommandContext = commands };

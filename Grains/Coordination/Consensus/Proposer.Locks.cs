@@ -29,7 +29,8 @@ internal sealed partial class Proposer
         {
             last = waiting.Holder!;
             // Even an older transaction waits a little. Most holders are about to commit, and an abort would waste their work.
-            var wait = Math.Clamp(timeout / (Intent.Wounds(waiting.Operation, last) ? 50 : 4), 1, left);
+            var isBrief = waiting.Operation.WaitsBriefly || Intent.Wounds(waiting.Operation, last);
+            var wait = Math.Clamp(timeout / (isBrief ? 50 : 4), 1, left);
             if (await Waits.EndsWithinAsync(waiting.Task, TimeSpan.FromMilliseconds(wait), _time)) return;
             left -= wait;
         }

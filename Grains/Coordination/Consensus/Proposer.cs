@@ -49,6 +49,10 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
 
     public bool HasRound(string key) => _queues.ContainsKey(key);
 
+    /// <summary>Whether it has won this term, under this version of the range, and has nothing under way for the key.</summary>
+    public bool IsIdleIn(long term, ConsensusRequest read) =>
+        _term is { IsWon: true, IsOver: false } own && own.Ballot == term && own.RingVersion == read.RingVersion && !HasRound(read.Key.Key);
+
     public Task<ConsensusReply> ProposeAsync(ConsensusRequest request)
     {
         if (range.Acceptor.Abstain(request) is { } refusal) return Task.FromResult(refusal);
@@ -88,7 +92,8 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
     {
         while (queue.Count > 0)
         {
-            var status = await EnsureTermAsync(queue[^1].Request);
+            // A request that needs a later term must get it on a busy key too.
+            var status = await EnsureTermAsync((queue.FindLast(static waiting => waiting.Request.Ballot > 0) ?? queue[^1]).Request);
             UnparkOnVerdict(key, queue);
             var batch = queue[..(status == ConsensusStatus.Ok ? Math.Min(queue.Count, MaxBatch) : queue.Count)];
             queue.RemoveRange(0, batch.Count);

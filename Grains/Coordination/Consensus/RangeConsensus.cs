@@ -31,6 +31,26 @@ internal sealed record RangeConsensus(
         return held == ballot ? VoteKind.MayBeCopy : VoteKind.Contested;
     }
 
+    /// <summary>This replica's answer for one key of a snapshot; null if it has none. On any thread.</summary>
+    public ValueTask<KeyVote?> ShowAsync(ConsensusRequest read, bool isSent) =>
+        Acceptor.TermOf(read.Key.Bucket) is var term && Acceptor.TryLearn(read, isSent) is { Status: ConsensusStatus.Ok } vote
+            ? new(new KeyVote(vote.Ballot, VoteStanding.Vote, term, Accepted: vote.Accepted))
+            : ShowInTurnAsync(read, isSent);
+
+    private async ValueTask<KeyVote?> ShowInTurnAsync(ConsensusRequest read, bool isSent)
+    {
+        await Turns;
+        var (bucket, term) = (read.Key.Bucket, Acceptor.TermOf(read.Key.Bucket));
+        var wasIdle = IsIdleProposer();
+        if (await Acceptor.ShowAsync(read, isSent) is not { Status: ConsensusStatus.Ok } held) return null;
+        var standing = Acceptor.IsVote(bucket, held.Ballot) ? VoteStanding.Vote
+            : wasIdle && IsIdleProposer() ? VoteStanding.HeldByProposer
+            : VoteStanding.Held;
+        return new KeyVote(held.Ballot, standing, term, held.Ballot == 0 ? Acceptor.FloorOf(bucket) : 0, held.Accepted);
+
+        bool IsIdleProposer() => _proposers.GetValueOrDefault(bucket)?.IsIdleIn(term, read) == true;
+    }
+
     private Proposer ProposerOf(string bucket) =>
         CollectionsMarshal.GetValueRefOrAddDefault(_proposers, bucket, out _) ??= new Proposer(
             this, Pages, new Random((int)Links.NextRandom()));

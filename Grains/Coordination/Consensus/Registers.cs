@@ -12,7 +12,7 @@ internal readonly record struct RegisterResult(RequestError? Error, RegisterAnsw
 /// The coordinator's side of linearizable buckets. It gives an operation to the first home replica that can run it, and retries wherever
 /// the operation cannot then take effect twice.
 /// </summary>
-internal sealed class Registers(Peers peers, ConsensusCalls links)
+internal sealed partial class Registers(Peers peers, ConsensusCalls links)
 {
     private static readonly Backoff Retry = Backoff.FromMilliseconds(4, 128);
 
@@ -20,7 +20,15 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
         RunAsync(target.Key, target.Bucket.N, operation, target.Deadline);
 
     public Task<RegisterResult> RunAsync(ObjectKey key, int n, RegisterOperation operation, DateTimeOffset deadline) =>
-        new Attempts(peers, links, key, n, operation, deadline).RunAsync();
+        new Attempts(this, peers, links, key, n, operation, deadline).RunAsync();
+
+    /// <summary>Runs a prepare, and tells its transaction if it has to wait for another.</summary>
+    public Task<RegisterResult> PrepareAsync(DataTarget target, RegisterOperation prepare, DateTimeOffset deadline, Action onBlocked) =>
+        new Attempts(this, peers, links, target.Key, target.Bucket.N, prepare, deadline) { OnBlocked = onBlocked }.RunAsync();
+
+    /// <summary>Runs an operation in a term after the given one. So nothing that was proposed until then can appear later.</summary>
+    private Task<RegisterResult> RunAfterAsync(long term, ObjectKey key, int n, RegisterOperation operation, DateTimeOffset deadline) =>
+        new Attempts(this, peers, links, key, n, operation, deadline) { AfterTerm = term }.RunAsync();
 
     /// <summary>
     /// Reads the keys that a listing or a scan is unsure of. Where replicas differ, one may hold a write that is never chosen, and only
@@ -40,25 +48,17 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
         return true;
     }
 
-    /// <summary>Changes a transaction's entry. The answer's number is its <see cref="TransactionState"/>.</summary>
-    public Task<RegisterResult> DecideAsync(TransactionId id, TableAction action, DateTimeOffset deadline) =>
-        DecideAsync(peers, links, id, action, deadline);
-
-    private static Task<RegisterResult> DecideAsync(
-        Peers peers, ConsensusCalls links, TransactionId id, TableAction action, DateTimeOffset deadline)
-    {
-        var change = new TableChange(action, id.Number) { IdleAfter = (long)peers.Options.ReplicaTimeout.TotalMilliseconds };
-        var operation = new RegisterOperation(RegisterAction.Decide) { Table = change };
-        return new Attempts(peers, links, TransactionTable.KeyOf(id.N, id.Table), id.N, operation, deadline).RunAsync();
-    }
-
     private sealed class Attempts(
-        Peers peers, ConsensusCalls links, ObjectKey key, int n, RegisterOperation operation, DateTimeOffset deadline)
+        Registers registers, Peers peers, ConsensusCalls links, ObjectKey key, int n, RegisterOperation operation, DateTimeOffset deadline)
     {
         private readonly long _began = peers.Time.GetTimestamp();
         private readonly TimeSpan _timeout = deadline - peers.Time.GetUtcNow();
         private Dictionary<string, ConsensusStatus>? _refusals;
         private bool _mayBeDone;
+
+        public long AfterTerm { get; init; }
+
+        public Action? OnBlocked { get; init; }
 
         private TimeSpan Left => _timeout - peers.Time.GetElapsedTime(_began);
 
@@ -110,6 +110,8 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
         private async Task<ConsensusReply> AwaitKeyAsync(string node, int range, long ringVersion, ConsensusReply reply)
         {
             var (last, leftWhenMet) = (reply.Answer!.Holder, Left);
+            OnBlocked?.Invoke();
+            operation = operation with { WaitsBriefly = false };
             // A write that is sent in the last moment would end with an unknown outcome.
             while (reply.Answer?.Holder is { } holder && Left > _timeout / 10)
             {
@@ -118,9 +120,11 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
                 var isStuck = operation.Part?.Owner is null && leftWhenMet - Left >= 2 * peers.Options.ReplicaTimeout;
                 var action = isStuck || Intent.Wounds(operation, holder) ? TableAction.Abort : TableAction.AbortIfIdle;
                 var (asked, left) = (peers.Time.GetUtcNow(), Left);
-                var (error, entry, _) = await DecideAsync(peers, links, holder, action, asked + (left * 3 / 4));
-                if (error is null)
-                    operation = operation with { Verdict = TransactionTable.VerdictOf(holder, (TransactionState)entry!.Number) };
+                // An entry that is only late must get its time, because a fence ends the term of the table.
+                var fences = leftWhenMet - left >= peers.Options.ReplicaTimeout
+                    || asked.UtcTicks - holder.Started >= peers.Options.ReplicaTimeout.Ticks;
+                if (await registers.FindStateAsync(holder, action, fences, asked + (left * 3 / 4)) is { } state)
+                    operation = operation with { Verdict = TransactionTable.VerdictOf(holder, state) };
                 if (Left <= TimeSpan.Zero) break;
                 reply = await AskAsync(node, range, ringVersion, reply.Now + (long)(left - Left).TotalMilliseconds);
             }
@@ -142,7 +146,7 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
         {
             var (left, patience) = (Left, 2 * peers.Options.ReplicaTimeout);
             // Later revisions must be higher than a restored one.
-            var request = new ConsensusRequest(ConsensusStep.Propose, range, ringVersion, n, key, operation.Restored?.Ballot ?? 0)
+            var request = new ConsensusRequest(ConsensusStep.Propose, range, ringVersion, n, key, operation.Restored?.Ballot ?? AfterTerm)
             {
                 Operation = operation with { Deadline = now + (long)left.TotalMilliseconds },
             };

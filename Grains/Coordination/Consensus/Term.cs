@@ -50,6 +50,8 @@ internal sealed class Term
 
     public long RingVersion => _prepare.RingVersion;
 
+    public bool IsWon { get; private set; }
+
     public bool IsOver { get; private set; }
 
     /// <summary>The highest ballot of another proposer that this term has met; 0 for none.</summary>
@@ -81,9 +83,10 @@ internal sealed class Term
     public async Task<ConsensusStatus> PrepareAsync()
     {
         var own = (await AskAsync(0, _prepare)).Status;
-        if (own == ConsensusStatus.Ok) return await Begin(_prepare).Task;
-        IsOver = true;
-        return own == ConsensusStatus.Silent ? ConsensusStatus.NoQuorum : own;
+        var status = own == ConsensusStatus.Ok ? await Begin(_prepare).Task : own;
+        if (status == ConsensusStatus.Ok) IsWon = true;
+        else IsOver = true;
+        return own == ConsensusStatus.Silent ? ConsensusStatus.NoQuorum : status;
     }
 
     public Task<ConsensusStatus> AcceptAsync(ObjectKey key, Proposal proposal, bool metDamage = false) => Begin(_prepare with

@@ -24,7 +24,8 @@ internal sealed class ReadGroup
     {
         _bytes = Math.Min(_bytes + run.Plan.MaxBytes, MaxBytes);
         var parts = run.Targets.Zip(run.Plan.Keys, Add).ToArray();
-        return all => all.Error is null ? KeyRounds.ResultOf([.. parts.Select(part => PartOf(all, part))], run.Plan.MaxBytes)
+        return all => all.Answers.Any(Register.MetLimit) ? null
+            : all.Error is null ? KeyRounds.ResultOf([.. parts.Select(part => PartOf(all, part))], run.Plan.MaxBytes)
             : !run.HasDeadline && all.Error.Code == KvErrorCode.QuorumNotMet && parts.Length == _keys.Count ? all
             : null;
     }

@@ -1,14 +1,21 @@
-// Transactions use two-phase commit with the locks of Percolator (Peng and Dabek, 2010). An intent is a key's lock, with its staged write.
-// The entry in a transaction table takes the place of Percolator's primary lock: its commit is the commit point. To settle a key is to roll
-// its intent forward or back. These invariants hold:
+// Transactions use two-phase commit with the locks of Percolator (Peng and Dabek, 2010), and the parallel commits of CockroachDB (Taft et
+// al., 2020). An intent is a key's lock, with its staged write. The transaction's entry in a table lists its keys, and is written beside
+// the intents. To settle a key is to roll its intent forward or back. These invariants hold:
 //
-// 1. The entry exists before the first intent, and its number is never used again. So an intent without an entry is aborted.
-// 2. Only a pending entry can commit or abort, and the decision is final. Only the coordinator commits. Any node may abort, by wound-wait
-//    or when the heartbeats that renew the lease of the entry have stopped.
-// 3. The coordinator commits only after every prepare has succeeded, so a committed transaction has no late prepare.
-// 4. A prepare makes all checks, and a settle makes none. So every key can take a committed write.
-// 5. A committed entry is forgotten only after all its keys are settled.
-// 6. A key's stored value is always a committed one, and the client hears of a commit only after all written keys are settled.
+// 1. The table decides, and its decision is final. No key is settled forward before the entry says "committed".
+// 2. A staging entry and all its intents, each proposed no later than the transaction's last term, are a commit. The coordinator answers
+//    the client then, unless it has sent a heartbeat, which makes the entry pending. It does that as soon as it waits for a lock.
+// 3. Another node aborts a staging entry only if it finds a key without the intent, in a later term. If it finds all, it commits. An entry
+//    cannot be written after the last term, so one that is absent in a later term is aborted.
+// 4. Only the coordinator commits a pending entry, and only after every prepare has succeeded. Any node may abort one, by wound-wait or
+//    when its heartbeats have stopped.
+// 5. The coordinator aborts without the table only if no other node can commit.
+// 6. A prepare makes all checks, and a settle makes none. So every key can take a committed write.
+// 7. A committed entry is forgotten only after all its keys are settled.
+// 8. A key's stored value is always a committed one, but a client may hear of a later one. Whoever reads stored records without their
+//    proposers first has AcknowledgedIntents settle them.
+//
+// Below feature level 3, the entry is written first and gets its number from the table, and the answer follows the settles.
 
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Quorums;
@@ -16,107 +23,119 @@ using OrleansKv.Transactions;
 
 namespace OrleansKv.Coordination.Transactions;
 
-/// <summary>
-/// Two-phase commit for one entry of a transaction table: prepare the keys, commit the entry, settle the keys, forget the entry.
-/// </summary>
-internal sealed class TransactionAttempt(TransactionRun run, TransactionId id)
+/// <summary>One entry of a transaction table: prepare the keys, commit the entry, settle the keys, forget the entry.</summary>
+internal sealed partial class TransactionAttempt(TransactionRun run, TransactionId id, Manifest manifest)
 {
-    private const int HeartbeatsPerTimeout = 3;
-
     private static readonly Task<RegisterResult> Untouched = Task.FromResult<RegisterResult>(default);
 
     private readonly TimeProvider _time = run.Peers.Time;
-    private readonly long _written = Math.Max(run.Peers.Time.GetUtcNow().ToUnixTimeMilliseconds(), run.Cutoff + 1);
-    private readonly KeyLock[] _locks = new KeyLock[run.Targets.Length];
 
-    /// <summary>A prepare has failed. Others need not wait for this attempt while its remaining prepares end.</summary>
-    private volatile bool _isDoomed;
+    /// <summary>The write of the entry. Its result has no answer if the table has given the number.</summary>
+    private Task<RegisterResult> _opening = Untouched;
 
-    private enum KeyLock
-    {
-        None,
-        Locked,
-        Staged,
-    }
+    /// <summary>The entry was sent as staging, so another node may commit it.</summary>
+    private bool _wasStaged;
 
-    /// <summary>A prepare has had no clear answer, and may still take effect.</summary>
+    /// <summary>See <see cref="DecideAsync"/>.</summary>
+    private TransactionState? _decision;
+
+    /// <summary>A prepare or the entry has had no clear answer, and may still take effect.</summary>
     public bool IsInDoubt { get; private set; }
+
+    /// <summary>The table had no room for the entry, or did not answer.</summary>
+    public bool WasRefused { get; private set; }
+
+    private TableAction OwnAbort => id.IsParallel() ? TableAction.Withdraw : TableAction.Abort;
 
     /// <summary>The keys are freed even if the client has run out of time.</summary>
     private DateTimeOffset FinishDeadline =>
         _time.GetUtcNow() + (run.Left > run.Peers.Options.RequestTimeout ? run.Left : run.Peers.Options.RequestTimeout);
 
+    /// <summary>Writes the entry beside the prepares that follow.</summary>
+    public void Open(ImmutableArray<byte> encoded)
+    {
+        var locksAll = run.Plan.Then is null && !run.ReadsWithoutLocks && run.Plan.Keys.All(static key => !key.Steps.IsEmpty);
+        _wasStaged = locksAll && run.Commits.TryBeginStaging();
+        var action = _wasStaged ? TableAction.Stage : TableAction.Open;
+        _opening = run.Registers.DecideAsync(id, action, _time.GetUtcNow() + (run.Left / 2), manifest: encoded);
+    }
+
     /// <summary>Null if it was aborted, and another attempt may succeed.</summary>
     public async Task<PlanResult?> RunAsync(IDisposable? place)
     {
-        var preparing = PrepareAllAsync();
-        var renewing = Untouched;
-        while (!await Waits.EndsWithinAsync(preparing, run.Peers.Options.ReplicaTimeout / HeartbeatsPerTimeout, _time))
-        {
-            var action = _isDoomed ? TableAction.Abort : TableAction.Renew;
-            if (renewing.IsCompleted) renewing = run.Registers.DecideAsync(id, action, run.PrepareDeadline);
-        }
-
+        var preparing = PrepareWithHeartbeatsAsync();
+        await ((Task)preparing).ConfigureAwait(Turns.InTurn);
+        if (_wasStaged && !preparing.IsCompletedSuccessfully) run.Commits.EndStaging();
         var (result, isPrepared) = await preparing;
-        if (!isPrepared)
+        // The next transaction's prepares share the rounds of these settles.
+        if (isPrepared) place?.Dispose();
+        var answer = new TaskCompletionSource<PlanResult?>();
+        var ending = EndAsync(result, isPrepared, answer);
+        if (await Waits.EndsWithinAsync(answer.Task, isPrepared ? run.Left : run.Left / 2, _time)) return await answer.Task;
+        if (ending.IsFaulted) await ending;
+        return ResultOf(result, isPrepared, areSettled: false);
+    }
+
+    /// <summary>Gives the answer as soon as it is certain, and goes on until the keys are free.</summary>
+    private async Task EndAsync(PlanResult? result, bool isPrepared, TaskCompletionSource<PlanResult?> answer)
+    {
+        using var early = new EarlyAnswer(run, answer);
+        try
         {
-            // Only this coordinator can commit, so it needs no agreement to abort.
-            await Waits.EndsWithinAsync(SettleAsync(isCommitted: false), run.Left / 2, _time);
-            return result;
+            _decision = await DecideAsync(isPrepared, () => early.TryGive(result));
+        }
+        finally
+        {
+            if (_wasStaged) run.Commits.EndStaging();
         }
 
-        // The next transaction's begin shares the round of this commit, and its prepares share those of the settles.
-        place?.Dispose();
-        var committing = CommitAsync(result!);
-        return await Waits.EndsWithinAsync(committing, run.Left, _time) ? await committing : Unknown("The commit did not end in time.");
+        Invariants.Assert(!answer.Task.IsCompleted || _decision != TransactionState.Aborted, "An answered transaction has committed.");
+        var isCommitted = _decision == TransactionState.Committed;
+        if (isPrepared && isCommitted && id.IsParallel()) early.TryGive(result);
+        // The next attempt waits at each key for its settle.
+        if (isPrepared && _decision == TransactionState.Aborted) answer.TrySetResult(null);
+        var areSettled = _decision is not null && await SettleAsync(isCommitted);
+        answer.TrySetResult(ResultOf(result, isPrepared, areSettled));
     }
 
-    private async Task<(PlanResult? Result, bool IsPrepared)> PrepareAllAsync()
+    private PlanResult? ResultOf(PlanResult? result, bool isPrepared, bool areSettled) => _decision switch
     {
-        var result = await PrepareAsync(i => run.Plan.Keys[i].Steps);
-        if (result is not { Error: null }) return (result, false);
-        if (run.Plan.Then is null) return (result, true);
-        if (await run.Plan.Then(result.Answers) is not { } more) return (result, false);
-        var steps = more.ToDictionary(static each => each.Key, static each => each.Steps);
-        var second = await PrepareAsync(i => steps.GetValueOrDefault(run.Targets[i].Key, []));
-        return second is null ? default : (second with { Answers = result.Answers }, second.Error is null);
-    }
+        null => Unknown("No majority confirmed the commit in time."),
+        TransactionState.Aborted => isPrepared ? null : result,
+        TransactionState.Committed when isPrepared =>
+            areSettled || id.IsParallel() ? result : Unknown("The transaction has committed, but not all keys have stored that yet."),
+        _ => Unknown("Another node has ended the transaction."),
+    };
 
-    private async Task<PlanResult?> PrepareAsync(Func<int, ImmutableArray<RegisterOperation>> stepsOf)
+    /// <summary>Committed or aborted; absent if another node has ended it in an unknown way; null if the table has not answered.</summary>
+    private async Task<TransactionState?> DecideAsync(bool isPrepared, Action onParallelCommit)
     {
-        var results = await KeyRounds.RunAsync(_locks.Length, run.Plan.MaxBytes, async (i, room) =>
-        {
-            if (stepsOf(i).IsEmpty) return default;
-            var prepare = new RegisterOperation(RegisterAction.Prepare) { Part = new(stepsOf(i), room) { Owner = id, Written = _written } };
-            var result = await run.Registers.RunAsync(run.Targets[i].Key, run.Targets[i].Bucket.N, prepare, run.PrepareDeadline);
-            if (result.Error is not null) _isDoomed = true;
-            return result;
-        });
-        foreach (var (i, (error, answer, _)) in results.Index())
-        {
-            IsInDoubt |= error?.Outcome == FailureOutcome.Unknown;
-            if (answer?.Kind == AnswerKind.Done) _locks[i] = answer.Revision == 0 ? KeyLock.Locked : KeyLock.Staged;
-            if (answer?.Kind == AnswerKind.Outdated) run.Cutoff = Math.Max(run.Cutoff, answer.Number);
-        }
+        if (!isPrepared && !MayCommitElsewhere) return TransactionState.Aborted;
+        var opened = await _opening;
+        var entry = id.IsParallel() ? Registers.StateOf(opened) : TransactionState.Pending;
+        if (opened.Answer is { } answer) run.Commits.NoteBallot(answer.Revision);
+        WasRefused = entry is null or TransactionState.Aborted;
+        IsInDoubt |= opened.Error?.Outcome == FailureOutcome.Unknown;
+        if (entry is TransactionState.Committed or TransactionState.Aborted) return entry;
+        if (!isPrepared || entry is null or TransactionState.Absent)
+            return _wasStaged && opened.Error?.Outcome != FailureOutcome.NotDone ? await WithdrawAsync() : TransactionState.Aborted;
 
-        return KeyRounds.ResultOf(results, run.Plan.MaxBytes);
-    }
-
-    /// <summary>
-    /// The client hears of a commit only when all written keys are settled. So a backup, a listing or a scan that begins afterwards has the
-    /// whole transaction, although it knows nothing of intents.
-    /// </summary>
-    private async Task<PlanResult?> CommitAsync(PlanResult prepared)
-    {
         Invariants.Assert(!_isDoomed && !IsInDoubt, "A transaction commits only after every prepare has succeeded.");
-        var (error, answer, _) = await run.Registers.DecideAsync(id, TableAction.Commit, FinishDeadline);
-        if (error?.Outcome == FailureOutcome.Unknown) return Unknown("No majority confirmed the commit in time.");
-        var state = error is null ? (TransactionState)answer!.Number : TransactionState.Aborted;
-        var settling = SettleAsync(state == TransactionState.Committed);
-        // A repeated commit finds no entry if its first try counted, and another node has finished the transaction since.
-        if (state == TransactionState.Absent) return Unknown("Another node has ended the transaction.");
-        if (state == TransactionState.Aborted) return null;
-        return await settling ? prepared : Unknown("The transaction has committed, but not all keys have stored that yet.");
+        if (entry == TransactionState.Staging && !_hasRenewed && CasPaxos.TermOf(_highestBallot) <= id.LastTerm) onParallelCommit();
+        var commit = await run.Registers.DecideAsync(id, TableAction.Commit, FinishDeadline);
+        if (commit.Error?.Outcome == FailureOutcome.NotDone && !_wasStaged) return TransactionState.Aborted;
+        return Registers.StateOf(commit) is var state && state == TransactionState.Expected ? TransactionState.Absent : state;
+    }
+
+    /// <summary>Aborts an entry that another node might commit.</summary>
+    private async Task<TransactionState?> WithdrawAsync()
+    {
+        var fences = Registers.StateOf(await _opening) is null;
+        var state = Registers.StateOf(await run.Registers.DecideAsync(id, TableAction.Withdraw, FinishDeadline, fences));
+        if (state is not (TransactionState.Absent or TransactionState.Expected)) return state;
+        // A committed entry is forgotten only when no key has its intent any more.
+        var found = await run.Registers.FindIntentsAsync(id, manifest, FinishDeadline);
+        return found.Some ? TransactionState.Aborted : TransactionState.Absent;
     }
 
     /// <summary>Frees the keys. True when all that have a staged write are settled.</summary>
@@ -125,7 +144,7 @@ internal sealed class TransactionAttempt(TransactionRun run, TransactionId id)
         var (settle, deadline) = (new RegisterOperation(RegisterAction.Settle) { Verdict = new(id, isCommitted) }, FinishDeadline);
         var calls = new Task<RegisterResult>[_locks.Length];
         foreach (var (i, target) in run.Targets.Index())
-            calls[i] = _locks[i] == KeyLock.None ? Untouched : run.Registers.RunAsync(target.Key, target.Bucket.N, settle, deadline);
+            calls[i] = _locks[i] is KeyLock.None ? Untouched : run.Registers.RunAsync(target.Key, target.Bucket.N, settle, deadline);
         _ = EndEntryAsync(calls, isCommitted);
         return AllSucceeded(await Task.WhenAll(calls.Where((_, i) => _locks[i] == KeyLock.Staged)));
     }
@@ -133,13 +152,33 @@ internal sealed class TransactionAttempt(TransactionRun run, TransactionId id)
     /// <summary>While an intent may remain, the entry stays for the sweep.</summary>
     private async Task EndEntryAsync(Task<RegisterResult>[] settling, bool isCommitted)
     {
-        var isClean = !IsInDoubt && AllSucceeded(await Task.WhenAll(settling));
-        if (isClean || !isCommitted) await run.Registers.DecideAsync(id, isClean ? TableAction.Forget : TableAction.Abort, FinishDeadline);
+        var isClean = AllSucceeded(await Task.WhenAll(settling)) && !IsInDoubt;
+        await _opening;
+        if (isClean || !isCommitted) await run.Registers.DecideAsync(id, isClean ? TableAction.Forget : OwnAbort, FinishDeadline);
     }
 
     private static bool AllSucceeded(RegisterResult[] results) => Array.TrueForAll(results, static result => result.Error is null);
 
-    private PlanResult Unknown(string reason) => _locks.Contains(KeyLock.Staged)
+    private PlanResult Unknown(string reason) => _locks.Contains(KeyLock.Staged) || (IsInDoubt && !run.OnlyReads)
         ? new(new(KvErrorCode.QuorumNotMet, $"{reason} The outcome is unknown.") { Outcome = FailureOutcome.Unknown }, [])
         : new(new RequestError(KvErrorCode.QuorumNotMet, $"{reason} The request was not done.").NotDone(), []);
+
+    /// <summary>Answers before the keys are settled, if the node has room for more such transactions.</summary>
+    private sealed class EarlyAnswer(TransactionRun run, TaskCompletionSource<PlanResult?> answer) : IDisposable
+    {
+        private long? _bytes;
+
+        public void TryGive(PlanResult? result)
+        {
+            if (_bytes is not null || run.Commits.Unsettled.IsFull) return;
+            _bytes = run.Plan.Keys.Sum(static key => key.Bytes() + NodeLink.BytesPerMessage);
+            run.Commits.Unsettled.Begin(_bytes.Value);
+            answer.SetResult(result);
+        }
+
+        public void Dispose()
+        {
+            if (_bytes is { } bytes) run.Commits.Unsettled.End(bytes);
+        }
+    }
 }

@@ -104,6 +104,9 @@ internal sealed class RangeReplicas(Peers peers, int range, int n, NeededReplica
         new(bucket, prefix, isGrouped && after is not null ? CellNames.EndOf(after) : after, max, RingVersion, isGrouped),
         asksFallbacks: true);
 
+    /// <summary>Whether a replica has had intents settled. The first page that says so must be asked for again.</summary>
+    public bool MetIntents => Answers.Exists(static answer => answer.Names.MetIntents);
+
     /// <summary>Merges the answers, as <see cref="NameMerge.Of"/> does.</summary>
     public List<FoundName> MergeNames(int max, out bool isLast) =>
         NameMerge.Of(Answers.Select(static answer => answer.Names), max, out isLast);
@@ -189,7 +192,10 @@ internal sealed class RangeReplicas(Peers peers, int range, int n, NeededReplica
             {
                 var isStale = names.Status == ExchangeStatus.StaleRing;
                 if (isStale) (_refusals ??= new RingRefusals(peers, range, RingVersion, deadline)).Add(replica.Node);
-                var why = isStale ? "The replica has another ring." : "The replica's store cannot be read.";
+                _mayAnswerLater |= names.MetIntents;
+                var why = isStale ? "The replica has another ring."
+                    : names.MetIntents ? "The replica waits for the outcome of a transaction."
+                    : "The replica's store cannot be read.";
                 if (isHome) Failed(replica.Node, ReplicaStatus.Refused, why);
                 return;
             }

@@ -1,3 +1,4 @@
+using OrleansKv.Redis.Commands;
 using OrleansKv.Transactions;
 
 namespace OrleansKv.Primitives.Consensus;
@@ -9,6 +10,14 @@ internal sealed partial class Register
 
     /// <summary>Decoded once for a batch, and encoded when that is proposed.</summary>
     private TransactionTable? _table;
+
+    /// <summary>Whether a command of a key's steps has met one of the <see cref="LimitErrors"/>, which forbids a commit.</summary>
+    public static bool MetLimit(RegisterAnswer? answer)
+    {
+        foreach (var step in answer?.Steps ?? [])
+            if (step.Replies is { } replies && Array.Exists(replies.Items, LimitErrors.Has)) return true;
+        return false;
+    }
 
     /// <summary>The transaction that an operation must wait for; null for none.</summary>
     public TransactionId? HolderAgainst(RegisterOperation operation, DateTimeOffset now) =>
@@ -26,7 +35,10 @@ internal sealed partial class Register
     private void Take(StagedWrite staged) =>
         (_content, _written, Notes.Revision, Notes.RestoredFrom) = (staged.Content, TimeOf(staged.Written), staged.Revision, 0);
 
-    /// <summary>Runs the steps on a copy of the state. A prepare keeps the result in an intent, and answers its revision, or 0.</summary>
+    /// <summary>
+    /// Runs the steps on a copy of the state. A prepare keeps the result in an intent. Its answer has the staged revision, or 0, and a
+    /// ballot of the term as its number.
+    /// </summary>
     private RegisterAnswer RunPart(KeyPart part, RegisterAction action, long revision, long now)
     {
         if (part.Stamp is { } stamp && HasChangedSince(stamp)) return new(AnswerKind.Outdated);
@@ -50,18 +62,18 @@ internal sealed partial class Register
         if (bytes > part.MaxBytes) return new(AnswerKind.NeedsRoom, Number: bytes);
         if (action == RegisterAction.Commands)
         {
-            if (copy.Changes > 0) Set(copy._content, revision, now);
-            return new(AnswerKind.Done, Notes.Revision, KeyPart.Applied) { Steps = answers.MoveToImmutable() };
+            var applied = new RegisterAnswer(AnswerKind.Done, Number: KeyPart.Applied) { Steps = answers.MoveToImmutable() };
+            if (copy.Changes > 0 && !MetLimit(applied)) Set(copy._content, revision, now);
+            return applied with { Revision = Notes.Revision };
         }
 
-        if (part.Owner is not null)
-        {
-            if (copy.Changes > 0) staged = new(copy._content, revision, part.Written);
-            Notes.Intent = new(part.Owner, staged);
-            Changes++;
-        }
-
-        return new(AnswerKind.Done, staged?.Revision ?? 0) { Steps = answers.MoveToImmutable() };
+        if (copy.Changes > 0) staged = new(copy._content, revision, part.Written);
+        var done = new RegisterAnswer(AnswerKind.Done, staged?.Revision ?? 0, revision) { Steps = answers.MoveToImmutable() };
+        // An intent may be all that a parallel commit still lacks.
+        if (part.Owner is null || (part.Owner.IsParallel() && MetLimit(done))) return done;
+        Notes.Intent = new(part.Owner, staged);
+        Changes++;
+        return done;
     }
 
     private RegisterAnswer Compare(RegisterOperation bound)
@@ -74,7 +86,7 @@ internal sealed partial class Register
     private RegisterAnswer ChangeTable(TableChange change, long revision, long now)
     {
         var before = (_table ??= TransactionTable.Read(_content)).Changes;
-        var state = _table.Apply(change, revision, now);
+        var state = _table.Apply(change, revision, now, CasPaxos.TermOf(revision));
         if (_table.Changes > before)
         {
             // The time stays unset, so reaping gives an empty table no grace.
@@ -82,6 +94,7 @@ internal sealed partial class Register
             Changes++;
         }
 
-        return new(AnswerKind.Done, change.Action == TableAction.Begin ? revision : change.Number, (long)state);
+        var manifest = state == TransactionState.Abandoned ? _table.Find(change.Number)!.Value.Manifest : default;
+        return new(AnswerKind.Done, revision, (long)state, manifest.IsEmpty ? null : ValueChecksum.Create([.. manifest.Span], null));
     }
 }

@@ -138,6 +138,7 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
             RegisterAction.Copy => Copy(operation.Restored!, operation.CopySince, replaces: operation.Amount, now),
             RegisterAction.Decide => ChangeTable(operation.Table!, revision, now),
             RegisterAction.Settle => Done,
+            RegisterAction.FindIntent => Notes.Intent?.Owner.Number == operation.Amount ? Done : Missing,
             RegisterAction.Peek => new RegisterAnswer(AnswerKind.Done, Number: StampBefore(revision)),
             RegisterAction.AtLeast or RegisterAction.AtMost => Compare(operation),
             // Another cluster orders the delete by its revision.

@@ -1,3 +1,5 @@
+using OrleansKv.Transactions;
+
 namespace OrleansKv.Primitives.Consensus;
 
 /// <summary>For those who read a register's record without its proposer.</summary>
@@ -5,6 +7,19 @@ internal static class StoredIntents
 {
     /// <summary>Null for none, and for damaged notes, which are left to repair.</summary>
     public static Intent? IntentOf(VersionSet? set) => NotesWithIntent(set)?.Intent;
+
+    /// <summary>The same for a sound record.</summary>
+    public static Intent? IntentOf(Proposal? record) =>
+        record?.Notes.Value is [RegisterRecords.FormatWithIntent, ..] ? RegisterNotes.Read(record.Notes).Intent : null;
+
+    /// <summary>The record as if its transaction had committed. It keeps its ballot, so no replica may store it.</summary>
+    public static VersionSet WithCommit(this VersionSet set, TransactionId owner)
+    {
+        var record = RegisterRecords.ProposalOf(set)!;
+        var register = new Register(record, floor: 0);
+        register.Settle(new Verdict(owner, IsCommitted: true));
+        return RegisterRecords.SetOf(register.Propose(record.Ballot));
+    }
 
     /// <summary>The record as if its transaction had aborted. It keeps its ballot, so no replica may store it.</summary>
     public static VersionSet WithoutIntent(this VersionSet set)

@@ -21,6 +21,7 @@ internal sealed record Intent(TransactionId Owner, StagedWrite? Staged)
     public static Intent Read(FieldReader reader)
     {
         var owner = new TransactionId((int)reader.Number(), (int)reader.Number(), reader.Number(), reader.Number());
+        if (owner.IsParallel()) owner = owner with { LastTerm = reader.Number() };
         if (reader.Number() is not (not 0 and var revision)) return new(owner, Staged: null);
         return new(owner, new(reader.Content(), revision, reader.Number()));
     }
@@ -30,7 +31,7 @@ internal sealed record Intent(TransactionId Owner, StagedWrite? Staged)
     /// <param name="isDue">The value has expired or is in a deleted range. The owner has seen it, so nobody may see it go yet.</param>
     public bool Blocks(RegisterOperation operation, bool isDue) => operation.Action switch
     {
-        RegisterAction.Settle => false,
+        RegisterAction.Settle or RegisterAction.FindIntent => false,
         RegisterAction.Prepare => operation.Part!.Owner != Owner,
         RegisterAction.Read or RegisterAction.Peek => Staged is not null || isDue,
         _ => true,
@@ -38,7 +39,9 @@ internal sealed record Intent(TransactionId Owner, StagedWrite? Staged)
 
     public ReadOnlySpan<byte> Write()
     {
-        var writer = new FieldWriter().Add(Owner.N, Owner.Table, Owner.Number, Owner.Started, Staged?.Revision ?? 0);
+        var writer = new FieldWriter().Add(Owner.N, Owner.Table, Owner.Number, Owner.Started);
+        if (Owner.IsParallel()) writer.Add(Owner.LastTerm);
+        writer.Add(Staged?.Revision ?? 0);
         return (Staged is null ? writer : writer.AddContent(Staged.Content).Add(Staged.Written)).Bytes;
     }
 }

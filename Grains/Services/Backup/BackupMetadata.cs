@@ -14,6 +14,8 @@ internal sealed class BackupMetadata
 
     public DeletionTable Deletions { get; } = new();
 
+    public CopiedTransactions Transactions { get; } = new();
+
     public CatalogState Catalog { get; private set; } = CatalogState.Empty;
 
     /// <summary>False for a backup from before the catalog, which has the properties as objects.</summary>

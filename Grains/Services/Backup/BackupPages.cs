@@ -66,7 +66,10 @@ internal sealed class BackupPages(
                 tables[name] = table = read.Records.FirstOrDefault()?.Record.Set;
             }
 
-            if (ChosenStates.Commit(set, table) is { } committed) page.Records[i] = new(new(key, committed));
+            var state = ChosenStates.StateOf(writer, table);
+            // Its client may have heard of a commit, and written other keys since.
+            if (state == TransactionState.Staging) return Void("A transaction at that moment had not recorded its decision.");
+            if (state == TransactionState.Committed) page.Records[i] = new(new(key, set.WithCommit(writer)));
             else undecided.Add(key);
         }
 

@@ -32,18 +32,12 @@ internal sealed class ChosenStates(TimeProvider time, CoordinationOptions option
         StoredIntents.IntentOf(set) is { Staged: not null } intent ? intent.Owner : null;
 
     /// <summary>
-    /// The register with its staged write applied; null unless the table says that the transaction has committed. A commit follows all
-    /// prepares, so the same cut has the intent or the settled value of each other key of the transaction.
+    /// What a table says of a transaction. A commit follows all prepares, so a cut that has it also has the intent or the settled value of
+    /// each key.
     /// </summary>
-    public static VersionSet? Commit(VersionSet set, VersionSet? table)
-    {
-        var (record, id) = (RegisterRecords.ProposalOf(set)!, WriterOf(set)!);
-        var entries = TransactionTable.Read(RegisterRecords.ProposalOf(table)?.Content ?? RegisterRecords.Nothing).Entries;
-        if (!entries.Exists(entry => entry.Number == id.Number && entry.State == TransactionState.Committed)) return null;
-        var register = new Register(record, floor: 0);
-        register.Settle(new Verdict(id, IsCommitted: true));
-        return RegisterRecords.SetOf(register.Propose(record.Ballot));
-    }
+    public static TransactionState StateOf(TransactionId id, VersionSet? table) =>
+        TransactionTable.Read(RegisterRecords.ProposalOf(table)?.Content ?? RegisterRecords.Nothing).Find(id.Number)?.State
+        ?? TransactionState.Absent;
 
     private async Task<bool> IsInLineageAsync(KeyVersions record)
     {

@@ -21,6 +21,9 @@ internal sealed class ClusterCuts(
         if ((await catalog.SyncAsync(Deadline)).Error is { } early) return new(HistoryStatus.Void, early.Detail);
         var (before, id, lease) = (peers.Catalog.State, NewId(), Waits.Whole(peers.Options.ReplicaTimeout / (request.IsPatient ? 2 : 5)));
         var nodes = peers.Ring.Snapshot.Nodes.Where(node => node == peers.Node || peers.StandingOf(node) < Standing.Silent).ToList();
+        // A staging entry would make the cut void.
+        if (peers.Level >= FeatureLevel.PeerProof)
+            await AskAsync(nodes, static node => node.AnnounceAsync(), Waits.Whole(peers.Options.ReplicaTimeout / 2));
         var held = await AskAsync(nodes, node => node.HoldAsync(id, lease), Waits.Whole(lease / 2));
         var moment = peers.Time.GetUtcNow();
         // A node whose answer was late is released too, but takes no part.

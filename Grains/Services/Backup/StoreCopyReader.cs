@@ -102,10 +102,13 @@ internal sealed class StoreCopyReader : IAsyncDisposable
         {
             await foreach (var page in range.PagePlacesAsync(static _ => true))
             {
-                foreach (var (key, place) in page.Select(static each => (each.State.Key, each.Place)))
+                foreach (var (state, place) in page)
                 {
+                    var (key, hasIntent) = (state.Key, state.Is(KeyTraits.Intent));
+                    if ((hasIntent || TransactionTable.IsTable(key)) && !place.IsDamaged && await ReadSetAsync(place) is { } set)
+                        _metadata.Transactions.Learn(key, set);
                     if (key == AccessKeys && !place.IsDamaged && await ReadStateAsync(place) is { } keys) _metadata.AccessObjects.Add(keys);
-                    else if (range.Range < NodeStates.FirstRange) Add(key, place);
+                    else if (range.Range < NodeStates.FirstRange) Add(key, place, hasIntent);
                     else if (key.Key.Split('/')[0] is var name && BackupMetadata.Needs(name) && await ReadStateAsync(place) is { } json)
                         states.Add((name, json));
                 }
@@ -116,7 +119,7 @@ internal sealed class StoreCopyReader : IAsyncDisposable
         _found.Flush();
     }
 
-    private void Add(ObjectKey key, RecordPlace place)
+    private void Add(ObjectKey key, RecordPlace place, bool hasIntent)
     {
         var isBucket = key.Bucket == BucketLookup.ReservedBucket;
         if (!isBucket && !_metadata.Selection.Takes(key) && !IsSetAsideIntoSelection(key)) return;
@@ -125,7 +128,7 @@ internal sealed class StoreCopyReader : IAsyncDisposable
         if (place.IsDamaged || key == AccessKeys || RegisterRecords.IsInternal(key.Bucket)) return;
         var row = new Found(KeyHash.Of(key), place).ToRow();
         _found.Put((int)(isBucket ? BackupPart.Buckets : BackupPart.Values), place.Position, row);
-        if (!isBucket && RecordDigest.MayEnd(place.Digest)) _found.Put((int)BackupPart.Ended, place.Position, row);
+        if (!isBucket && (hasIntent || RecordDigest.MayEnd(place.Digest))) _found.Put((int)BackupPart.Ended, place.Position, row);
         Bytes += place.Length;
     }
 
@@ -190,10 +193,17 @@ internal sealed class StoreCopyReader : IAsyncDisposable
         }
     }
 
-    private static bool HasEnded(ReadOnlySpan<byte> record, RecordHead head, RecordPlace place, DateTimeOffset now) =>
-        RecordDigest.MayEnd(place.Digest)
+    private bool HasEnded(ReadOnlySpan<byte> record, RecordHead head, RecordPlace place, DateTimeOffset now) =>
+        (RecordDigest.MayEnd(place.Digest) || VersionSetCodec.MayHaveIntent(head.BodyOf(record)))
         && VersionSetCodec.TryRead(head.BodyOf(record), out var set)
-        && set.Live(now).IsEmpty;
+        && _metadata.Transactions.Settle(set).Live(now).IsEmpty;
+
+    private async ValueTask<VersionSet?> ReadSetAsync(RecordPlace place)
+    {
+        var record = new byte[place.Length];
+        await FillAsync(place, record);
+        return Open(record, place) is { } head && VersionSetCodec.TryRead(head.BodyOf(record), out var set) && set.Verify() ? set : null;
+    }
 
     private async ValueTask<ImmutableArray<byte>?> ReadStateAsync(RecordPlace place)
     {
@@ -213,7 +223,7 @@ internal sealed class StoreCopyReader : IAsyncDisposable
         var body = head.BodyOf(record.Span);
         if ((cutoff == 0 && !isFenced && !VersionSetCodec.MayHaveIntent(body)) || !VersionSetCodec.TryRead(body, out var set))
             return record;
-        var left = _metadata.Deletions.Apply(key, set).WithoutIntent();
+        var left = _metadata.Transactions.Settle(_metadata.Deletions.Apply(key, set));
         if (left.IsNothing || (cutoff > 0 && RegisterRecords.ProposalOf(left)?.Written.UnixMilliseconds <= cutoff)) return default;
         if (isFenced && !set.IsRegister()) (key, left) = ((StrayWrites.BucketBeside(key.Bucket), key.Key), WithOwnActors(left));
         if (key.Bucket != BucketLookup.ReservedBucket && !_metadata.Selection.Takes(key)) return default;

@@ -177,7 +177,10 @@ internal sealed class FeedFollowing(Peers peers, BucketLookup buckets, JournalCa
     {
         var replies = await Task.WhenAll(nodes.Select(async node =>
         {
-            var request = new JournalRequest(query.Known, cursor?.Of(node).Position, query.Prefix, query.Limit);
+            var request = new JournalRequest(query.Known, cursor?.Of(node).Position, query.Prefix, query.Limit)
+            {
+                SettlesIntents = query.MustCatchUp && query.Properties.Consistency == Consistency.Linearizable,
+            };
             return (Node: node, Reply: await calls.AskAsync(node, query, journal => journal.ReadAsync(request)));
         }));
         if (replies.Any(static each => each.Reply?.Status == JournalStatus.Off)

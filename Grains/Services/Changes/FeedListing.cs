@@ -42,13 +42,14 @@ internal sealed class FeedListing(Peers peers, LatestStates states, ShownStates 
     }
 
     /// <summary>The names in a range, with those of tombstones. Of a CRDT that the reader gets whole, one cell stands for all.</summary>
-    public async Task<RangePage<KeyState>> ListAsync(FeedQuery query, int range, string? after, int max)
+    public async Task<RangePage<KeyState>> ListAsync(FeedQuery query, int range, string? after, int max, bool isSettled = false)
     {
         if (query.JoinsCells && query.Prefix.Contains(CellNames.End)) return RangePage<KeyState>.Empty;
         var (ring, n) = (peers.Ring.Snapshot, query.Properties.N);
         var replicas = new RangeReplicas(peers, range, n, new(QuorumArithmetic.Majority(n)), isSloppy: false, query.Deadline);
         await replicas.ListNamesAsync(query.Stored, query.Prefix, after, max, isGrouped: query.JoinsCells);
         if (replicas.Missed(FeedErrors.TooFew.Detail) is { } error) return RangePage<KeyState>.Failed(error);
+        if (replicas.MetIntents && !isSettled) return await ListAsync(query, range, after, max, isSettled: true);
         var holders = replicas.Answers.Where(static answer => !answer.Names.Keys.IsEmpty).Select(static answer => answer.Node).ToList();
         var keys = replicas.MergeNames(int.MaxValue, out var isLast).DistinctBy(found => query.NameOf(found.Name))
             .Select(found => new KeyState((query.Stored, found.Name), range, ring, n) { Sources = [.. holders] }).ToList();

@@ -19,6 +19,9 @@ internal sealed record FeedQuery(string Bucket, string Prefix, int Limit, int Ma
     /// <summary>Set for each step.</summary>
     public DateTimeOffset Deadline { get; init; }
 
+    /// <summary>Whether a page without more must have all that was acknowledged before. Readers that wait hear of the rest soon.</summary>
+    public bool MustCatchUp { get; init; } = true;
+
     public BucketProperties Properties => Known.Properties;
 
     public bool HasCells => Properties.Type is not null;

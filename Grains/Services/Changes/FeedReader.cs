@@ -87,6 +87,7 @@ internal sealed class FeedReader(
             var wereStuck = stuck.Count;
             // A reader that waits only briefly, or must know that it has everything, asks the nodes itself.
             var mayRelyOnPolls = wait - peers.Time.GetElapsedTime(began) > Recheck && query.Detail != FeedDetail.Records;
+            query = query with { MustCatchUp = !mayRelyOnPolls };
             var page = (mayRelyOnPolls && busySince == began ? watcher?.FindIdle(cursor!, peers.Ring.Snapshot.Version) : null)
                 ?? await StepAsync(query, cursor, isFromNow, stuck, token) with { HasCells = query.HasCells };
             if (mayRelyOnPolls) page = page with { Next = page.Next?.Rounded() };

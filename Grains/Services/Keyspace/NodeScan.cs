@@ -1,13 +1,16 @@
 using System.Collections.Concurrent;
 using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Transactions;
 using OrleansKv.Redis;
 using OrleansKv.Services.Listing;
+using OrleansKv.Storage.Index;
 using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Services.Keyspace;
 
 /// <summary>A node's side of scans. One message covers many ranges, so a small database takes one round trip. Safe on any thread.</summary>
-internal sealed class NodeScan(Peers peers, RangeCompleteness completeness, ILogger<NodeScan> logger)
+internal sealed class NodeScan(
+    Peers peers, RangeCompleteness completeness, NodeIndex index, AcknowledgedIntents intents, ILogger<NodeScan> logger)
 {
     /// <summary>Bounds an answer with long names. A flush copies each name many times, and must work on a full node.</summary>
     private const int MaxChars = 48 * 1024;
@@ -20,6 +23,7 @@ internal sealed class NodeScan(Peers peers, RangeCompleteness completeness, ILog
     {
         var (began, first) = (peers.Time.GetTimestamp(), ScanPosition.RangeOf(call.From));
         var (ranges, left, chars, next) = (new List<ScannedRange>(), call.MaxKeys, MaxChars, call.From);
+        var (settling, metIntents) = (intents.Begin(call.Bucket), false);
         for (var range = first; range < first + call.Versions.Length; range++)
         {
             next = ScanPosition.Of(range + 1);
@@ -27,6 +31,9 @@ internal sealed class NodeScan(Peers peers, RangeCompleteness completeness, ILog
             try
             {
                 await peers.OpenOwnAsync(range);
+                var settled = await (settling.GetValueOrDefault(range) ?? intents.SettleAsync(call.Bucket, await index.GetAsync(range)));
+                if (settled == Settling.Failed) continue;
+                metIntents |= settled == Settling.Done;
                 (var held, next) = await _replicas[range].ScanAsync(call, left, chars, IsLate);
                 // Again: meanwhile the range may have moved, or damage been found.
                 if (HasVote(range)) ranges.Add(held);
@@ -38,7 +45,7 @@ internal sealed class NodeScan(Peers peers, RangeCompleteness completeness, ILog
                 logger.KeysNotListed(new KeyRangeId(range, peers.Node), exception.Reason());
             }
         }
-        return new ScanDone([.. ranges], next);
+        return new ScanDone([.. ranges], next) { MetIntents = metIntents };
 
         bool IsLate() => peers.Time.GetElapsedTime(began) > peers.Options.ReplicaTimeout / 4;
 

@@ -44,6 +44,19 @@ internal sealed class QuorumScan(Peers peers, NodeLinks links, string bucket, in
     /// <summary>The answers for the next ranges, and the position up to which all are complete.</summary>
     public async Task<(List<RangeVotes> Ranges, long Next)?> AskAsync(long from, long to, int maxKeys, ScanDetail detail)
     {
+        if (await AskOnceAsync(from, to, maxKeys, detail) is not var (ranges, next, metIntents)) return null;
+        if (!metIntents) return (ranges, next);
+        // Only as far as the intents were settled.
+        if (await AskOnceAsync(from, to, maxKeys, detail) is not var (again, end, metMore)) return null;
+        var settledUpTo = ScanPosition.RangeOf(next - 1) + 1;
+        return metMore && end > ScanPosition.Of(settledUpTo)
+            ? (again[..(settledUpTo - ScanPosition.RangeOf(from))], ScanPosition.Of(settledUpTo))
+            : (again, end);
+    }
+
+    private async Task<(List<RangeVotes> Ranges, long Next, bool MetIntents)?> AskOnceAsync(
+        long from, long to, int maxKeys, ScanDetail detail)
+    {
         var (began, first) = (peers.Time.GetTimestamp(), ScanPosition.RangeOf(from));
         var sparesLate = true;
         do
@@ -54,10 +67,11 @@ internal sealed class QuorumScan(Peers peers, NodeLinks links, string bucket, in
             var nodes = layouts.SelectMany(layout => layout.ReadList.Take(n)).Distinct()
                 .Where(node => !sparesLate || !peers.StandingOf(node).IsLate()).ToList();
             var (held, next) = (new Dictionary<(string Node, int Range), ScannedRange>(), ScanPosition.Of(first + layouts.Count));
+            var metIntents = false;
             foreach (var (node, reply) in nodes.Zip(await Task.WhenAll(nodes.Select(node => CallAsync(node, call)))))
             {
                 if (reply is not ScanDone done) continue;
-                next = Math.Min(next, done.Next);
+                (next, metIntents) = (Math.Min(next, done.Next), metIntents || done.MetIntents);
                 foreach (var range in done.Ranges) held[(node, range.Range)] = range;
             }
 
@@ -65,7 +79,8 @@ internal sealed class QuorumScan(Peers peers, NodeLinks links, string bucket, in
                 [.. layout.ReadList.Take(n).Select(node => held.GetValueOrDefault((node, first + i))).OfType<ScannedRange>()],
                 Math.Min(n, layout.ReadList.Length), Learner.QuorumOf(n, layout.ReadList.Length))).ToList();
             var lacking = ranges.FindIndex(static votes => votes.Answers.Count < votes.Majority);
-            if (lacking != 0) return lacking < 0 ? (ranges, next) : (ranges[..lacking], ScanPosition.Of(first + lacking));
+            if (lacking < 0) return (ranges, next, metIntents);
+            if (lacking > 0) return (ranges[..lacking], ScanPosition.Of(first + lacking), metIntents);
 
             sparesLate = false;
             // The replicas may have another version of the ring.

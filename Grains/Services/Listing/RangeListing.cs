@@ -39,7 +39,7 @@ internal sealed class RangeListing(
     /// <summary>The next keys of a range that have values. It retries until the deadline while another attempt may succeed.</summary>
     public async Task<RangePage<ListedKey>> ListAsync(int range, string? after, int max)
     {
-        for (var pause = Retry.First; ; pause = Retry.After(pause))
+        for (var (pause, isSettled) = (Retry.First, false); ; pause = Retry.After(pause))
         {
             var replicas = new RangeReplicas(reader.Peers, range, properties.N, Needed, isSloppy: false, deadline);
             await replicas.ListNamesAsync(_held, prefix, after, max, isGrouped: _isTyped);
@@ -48,6 +48,12 @@ internal sealed class RangeListing(
             // So the page is made without a replica that refused only if its ring cannot be learned.
             if (!await replicas.MayPassOverRefusalsAsync(pause))
                 error ??= replicas.Failure("A replica has another ring. The listing can go on later with the same token.");
+            if (error is null && replicas.MetIntents && !isSettled)
+            {
+                isSettled = true;
+                continue;
+            }
+
             if (error is null && await (_isTyped ? ReadDataAsync(replicas, max) : ReadAsync(replicas, max)) is { } page) return page;
             error ??= new RequestError(KvErrorCode.QuorumNotMet,
                 "A replica did not say in time what it holds of keys that it had listed. The listing can go on later.");

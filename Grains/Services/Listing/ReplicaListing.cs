@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Coordination.Buckets;
 using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Transactions;
 using OrleansKv.Listing;
 using OrleansKv.Pinning;
 using OrleansKv.Storage;
@@ -12,7 +13,7 @@ namespace OrleansKv.Services.Listing;
 /// <summary>A replica's side of listings. Used in the replica's turns only.</summary>
 internal sealed class ReplicaListing(
     KeyRangeId id, ReplicaReads reads, IHeldKeys held, RangeCompleteness completeness, BucketLookup buckets, DeletionTable deletions,
-    ILogger logger)
+    Lazy<AcknowledgedIntents> intents, ILogger logger)
 {
     /// <summary>Cells are gone through in pieces, so that requests to the replica do not wait for all of them.</summary>
     private const int CellsPerTurn = 4_096;
@@ -32,6 +33,8 @@ internal sealed class ReplicaListing(
             var before = completeness.CompleteUpTo(id.Range, request.RingVersion, kinds);
             var wasUnsure = reads.IsUnsure(request.Bucket, request.RingVersion);
             var index = await held.GetKeysAsync();
+            var settling = index.Intents > 0 ? await intents.Value.SettleAsync(request.Bucket, index) : Settling.Needless;
+            if (settling == Settling.Failed) return Without(ExchangeStatus.StoreFailed) with { MetIntents = true };
             var (keys, isLast) = withCells && !request.IsCount ? await ShowCellsAsync(index, request) : await NameAsync(index, request);
             if (reads.IsStale(request.RingVersion)) return Without(ExchangeStatus.StaleRing);
             var unfinished = deletions.Unfinished.RemoveAll(each => each.Bucket != CellNames.OwnerOf(request.Bucket));
@@ -39,6 +42,7 @@ internal sealed class ReplicaListing(
                 ExchangeStatus.Ok, keys, isLast, Math.Min(before, completeness.CompleteUpTo(id.Range, request.RingVersion, kinds)))
             {
                 Deletions = unfinished.IsEmpty ? null : unfinished,
+                MetIntents = settling == Settling.Done,
                 IsUnsure = wasUnsure || reads.IsUnsure(request.Bucket, request.RingVersion),
             };
         }

@@ -30,7 +30,7 @@ internal sealed class TransactionRecovery(
     public async Task<RecoveryStage> RecoverAsync(int n, int table, TableEntry entry, RecoveryStage stage)
     {
         var manifest = Manifest.Read(entry.Manifest);
-        var id = new TransactionId(n, table, entry.Number, manifest.Started);
+        var id = manifest.IdOf(n, table, entry.Number);
         // Before the settles: only those that begin after the last prepare free the keys for good.
         var isFinal = ArePreparesOver(entry, manifest);
         if (stage == RecoveryStage.Settled && !isFinal) return stage;
@@ -41,7 +41,9 @@ internal sealed class TransactionRecovery(
         foreach (var some in manifest.Keys.Chunk(KeysAtOnce))
             areSettled &= !(await Task.WhenAll(some.Select(key => SettleAsync(key, verdict, manifest.CatalogVersion)))).Contains(false);
         if (!areSettled) return RecoveryStage.Open;
-        if (!isFinal || !Succeeded(await registers.DecideAsync(id, TableAction.Forget, Deadline))) return RecoveryStage.Settled;
+        // With a fence, or a slow coordinator could write the entry again.
+        if (!isFinal || !Succeeded(await registers.DecideAsync(id, TableAction.Forget, Deadline, fences: true)))
+            return RecoveryStage.Settled;
         SweepMetrics.Swept.Add(1);
         return RecoveryStage.Forgotten;
     }
@@ -63,8 +65,9 @@ internal sealed class TransactionRecovery(
     /// <summary>Pending also if the table does not answer.</summary>
     private async Task<TransactionState> AbortIfIdleAsync(TransactionId id)
     {
-        var result = await registers.DecideAsync(id, TableAction.AbortIfIdle, Deadline);
-        return Succeeded(result) ? (TransactionState)result.Answer!.Number : TransactionState.Pending;
+        var state = await registers.FindStateAsync(id, TableAction.AbortIfIdle, fences: true, Deadline);
+        if (state is null) logger.RecoveryPutOff("Too few replicas of its table or its keys answered.");
+        return state ?? TransactionState.Pending;
     }
 
     private async Task<bool> SettleAsync(ObjectKey key, Verdict verdict, long catalogVersion)

@@ -6,6 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 using OrleansKv.Consensus;
 using OrleansKv.Replicas;
+using OrleansKv.Transactions;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Messages;
@@ -36,11 +37,11 @@ public sealed class PackedBatchTests
     public void The_layout_of_each_kind_stays_the_same()
     {
         var random = new Random(1);
-        var kinds = Enum.GetNames<PackedKind>()[1..]
+        var kinds = Enum.GetNames<PackedKind>()[1..(int)PackedKind.VotesCall]
             .SelectMany(static name => Enumerable.Repeat(Kinds.Single(kind => kind.Name == name), 10));
         using var packer = new BatchPacker(Wire);
         var bytes = packer.Pack(BatchOf([.. kinds.Select(kind => (LinkMessage)Make(kind, random, false, isReleased: true)!)]));
-        Assert.Equal("296BF088C2901635", Convert.ToHexString(SHA256.HashData(bytes))[..16]);
+        Assert.Equal("971F7B7422626DE8", Convert.ToHexString(SHA256.HashData(bytes))[..16]);
     }
 
     [Fact]
@@ -80,6 +81,7 @@ public sealed class PackedBatchTests
         if (type == typeof(AnswerKind)) return (AnswerKind)random.Next((int)AnswerKind.Lost);
         if (type == typeof(RegisterAction)) return (RegisterAction)random.Next((int)RegisterAction.Evict);
         if (type == typeof(WriteStatus)) return (WriteStatus)random.Next((int)WriteStatus.KeyReused);
+        if (type == typeof(TableAction)) return (TableAction)random.Next((int)TableAction.Open);
         if (type.IsEnum) return Enum.GetValues(type).GetValue(random.Next(Enum.GetValues(type).Length));
         object[] leaves =
         [
@@ -104,7 +106,8 @@ public sealed class PackedBatchTests
     }
 
     private static bool IsNew(FieldInfo field) => field.FieldType == typeof(WriteId)
-        || field.Name is "_receipts" or "<Parted>k__BackingField" or "<IsTransaction>k__BackingField" or "<Replaces>k__BackingField";
+        || field.Name is "_receipts" or "<Parted>k__BackingField" or "<IsTransaction>k__BackingField" or "<Replaces>k__BackingField"
+            or "<LastTerm>k__BackingField" or "<WaitsBriefly>k__BackingField";
 
     private static bool IsRequired(FieldInfo field) => new NullabilityInfoContext().Create(field).ReadState == NullabilityState.NotNull;
 

@@ -39,6 +39,60 @@ public sealed class TransactionTableTests
     }
 
     [Theory]
+    [InlineData(TableAction.Stage, 0, TransactionState.Staging)]
+    [InlineData(TableAction.Renew, 0, TransactionState.Pending)]
+    [InlineData(TableAction.Commit, 0, TransactionState.Committed)]
+    [InlineData(TableAction.CommitIfStaging, 0, TransactionState.Committed)]
+    [InlineData(TableAction.Withdraw, 0, TransactionState.Aborted)]
+    [InlineData(TableAction.Abort, 0, TransactionState.Staging)]
+    [InlineData(TableAction.Abort, 1_000, TransactionState.Abandoned)]
+    [InlineData(TableAction.AbortIfIdle, 1_000, TransactionState.Abandoned)]
+    internal void A_staging_entry_is_aborted_only_by_a_withdrawal(TableAction action, long now, TransactionState expected)
+    {
+        Apply(Own(TableAction.Stage));
+        Assert.Equal(expected, Apply(Own(action), now: now));
+    }
+
+    [Fact]
+    public void A_recovery_cannot_commit_an_entry_that_its_coordinator_has_renewed()
+    {
+        Apply(Own(TableAction.Stage));
+        Apply(Own(TableAction.Renew));
+        Assert.Equal(TransactionState.Pending, Apply(Own(TableAction.CommitIfStaging)));
+        Assert.Equal(TransactionState.Aborted, Apply(Own(TableAction.Abort)));
+    }
+
+    [Theory]
+    [InlineData(TableAction.AbortIfIdle, 5, TransactionState.Expected)]
+    [InlineData(TableAction.Stage, 5, TransactionState.Staging)]
+    [InlineData(TableAction.Open, 5, TransactionState.Pending)]
+    [InlineData(TableAction.AbortIfIdle, 6, TransactionState.Absent)]
+    [InlineData(TableAction.Stage, 6, TransactionState.Absent)]
+    [InlineData(TableAction.Open, 6, TransactionState.Absent)]
+    internal void An_entry_is_absent_for_good_only_after_its_last_term(TableAction action, long term, TransactionState expected) =>
+        Assert.Equal(expected, Apply(Own(action), term: term));
+
+    [Fact]
+    public void A_full_table_records_its_refusal_so_that_a_second_copy_is_refused_too()
+    {
+        Apply(new(TableAction.Begin, 0) { Manifest = [.. new byte[TransactionTable.FullAtBytes]] }, unused: 1);
+        Assert.Equal(TransactionState.Aborted, Apply(Own(TableAction.Stage)));
+        Apply(new(TableAction.Forget, 1));
+        Assert.Equal(TransactionState.Aborted, Apply(Own(TableAction.Stage)));
+    }
+
+    [Fact]
+    public void A_manifest_keeps_its_last_term_and_the_replicas_of_each_bucket()
+    {
+        var manifest = new Manifest(1, 2, 3, [new("a", "é"), new("a", ""), new("b", "k"), new("a", "z")])
+        {
+            LastTerm = 5,
+            Replicas = new() { ["a"] = 3, ["b"] = 5 },
+        };
+        Assert.Equivalent(manifest, Manifest.Read(manifest.Write().AsMemory()), strict: true);
+    }
+
+    [Theory]
     [InlineData(5_999, TransactionState.Pending)]
     [InlineData(6_000, TransactionState.Aborted)]
     [InlineData(4_000, TransactionState.Aborted)]
@@ -68,10 +122,13 @@ public sealed class TransactionTableTests
         Assert.True(_stored.IsTombstone);
     }
 
-    private TransactionState Apply(TableChange change, long unused = 0, long now = 0)
+    private static TableChange Own(TableAction action) =>
+        new(action, -1) { LastTerm = 5, IdleAfter = 1_000, Manifest = (new Manifest(1, 2, 3, []) { LastTerm = 5 }).Write() };
+
+    private TransactionState Apply(TableChange change, long unused = 0, long now = 0, long term = 1)
     {
         var table = TransactionTable.Read(_stored);
-        var state = table.Apply(change, unused, now);
+        var state = table.Apply(change, unused, now, term);
         _stored = table.Write();
         return state;
     }

@@ -150,6 +150,15 @@ public sealed class BarrierTests(BarrierTests.Nodes nodes) : IClassFixture<Barri
     }
 
     [Fact]
+    public async Task Commands_that_wait_together_on_one_key_run_once_before_a_limit_and_not_behind_it()
+    {
+        using var client = await nodes.Strict.ConnectAsync();
+        var replies = await RunAsync(client, "APPEND @k a; APPEND @k b; APPEND @k c; SETRANGE @k 100000000 x; APPEND @k d");
+        Assert.Equal(":1 :2 :3 -ERR -BARRIER", replies);
+        Assert.Equal(":3", await RunAsync(client, "STRLEN @k"));
+    }
+
+    [Fact]
     public async Task In_strict_order_a_reader_never_sees_a_later_write_without_an_earlier_one()
     {
         using RespClient writer = await nodes.Strict.ConnectAsync(), reader = await nodes.Strict.ConnectAsync();

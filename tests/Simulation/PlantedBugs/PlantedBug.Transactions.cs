@@ -54,8 +54,17 @@ internal static partial class PlantedBug
     /// <summary>A prepare stores its write as the key's value.</summary>
     public const string StagedValueStored = "staged-value-stored";
 
-    /// <summary>A client hears of a commit before the keys do.</summary>
-    public const string AckBeforeSettle = "ack-before-settle";
+    /// <summary>A listing, a scan or a feed passes the intents of a transaction that was acknowledged.</summary>
+    public const string ReaderSkipsIntents = "reader-skips-intents";
+
+    /// <summary>A recovery aborts a staging transaction although it finds all intents.</summary>
+    public const string RecoveryAbortsCommit = "recovery-aborts-commit";
+
+    /// <summary>A recovery commits a staging transaction although an intent is missing.</summary>
+    public const string RecoveryCommitsPart = "recovery-commits-part";
+
+    /// <summary>A backup takes a staging transaction for one that has not committed.</summary>
+    public const string StagingNotInBackup = "staging-not-in-backup";
 
     /// <summary>A restore copies a record's intent.</summary>
     public const string RestoreKeepsIntent = "restore-keeps-intent";

@@ -45,7 +45,8 @@ internal static class CutScenarios
         var committing = held.CommitAsync();
         await stage.PassAsync(0.05);
         var lengths = LengthsOf(await backup.TakeAsync(), lists.X, lists.Y);
-        stage.Expect(!committing.IsCompleted, "the transaction was settled before the cut");
+        var isSettled = !stage.World.History.Stored.Last(stored => stored.Key == lists.Y).Set.HasIntent();
+        stage.Expect(!isSettled, "the transaction was settled before the cut");
         stage.Expect(lengths is [1, 1], $"a point has lists of the lengths {string.Join(" and ", lengths)} after a commit");
         await committing;
     }
@@ -66,9 +67,9 @@ internal static class CutScenarios
         stage.Expect(saved == kept, $"a backup has '{saved}', and the cluster went on with '{kept}'");
     }
 
-    private static SimulatedBackup BackupOf(Stage stage) =>
+    public static SimulatedBackup BackupOf(Stage stage) =>
         new(stage.World, new Random(1), isRepository: true, TimeSpan.FromSeconds(20)) { Door = stage.A };
 
-    private static int[] LengthsOf(RestoredState? state, params ObjectKey[] keys) => state is null ? []
+    public static int[] LengthsOf(RestoredState? state, params ObjectKey[] keys) => state is null ? []
         : Array.ConvertAll(keys, key => ListRequests.ListOf(RegisterRecords.ProposalOf(state.Sets.GetValueOrDefault(key))?.Content).Length);
 }

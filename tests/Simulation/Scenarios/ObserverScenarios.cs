@@ -1,7 +1,6 @@
 using OrleansKv.Backup;
 using OrleansKv.Listing;
 using OrleansKv.Replication;
-using OrleansKv.Services.Transfer;
 using OrleansKv.Simulation.Changes;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.Replication;
@@ -23,7 +22,7 @@ internal static class ObserverScenarios
         Uncommitted("uncommitted-export", ExportAsync),
         Uncommitted("uncommitted-feed", FollowAsync),
         Uncommitted("uncommitted-link", LinkAsync),
-        new("whole-backup", With(WholeBackupAsync), PlantedBug.AckBeforeSettle),
+        new("whole-backup", With(WholeBackupAsync), PlantedBug.CommitNotInBackup),
         new("restored-intent", With(RestoredIntentAsync), PlantedBug.RestoreKeepsIntent),
     ];
 
@@ -108,12 +107,8 @@ internal static class ObserverScenarios
         var held = await lists.HoldAsync(stage.C, lists.Appends(lists.X, lists.Y));
         lists.Delay(stage.C, stage.B, 0.4);
         await lists.CommitAsync("the transaction did not commit", held);
-        var source = (await stage.World.AskAsync(stage.A, static (IBackupGrain grain) => grain.DescribeAsync()))!.Source!.Catalog;
-        var pages = await Task.WhenAll(Enumerable.Range(0, stage.World.Ring.KeyRanges).Select(range =>
-            stage.World.AskAsync(stage.A, (IBackupGrain grain) => grain.ReadAsync(new(source.Cluster, source.Version, range)))));
-        var values = pages.SelectMany(static page => PackedRecords.Unpack(page!.Records))
-            .Count(static record => record.Key.Bucket == Bucket && !record.Set.Siblings[0].Content.IsTombstone);
-        stage.Expect(values == 2, $"a backup has {values} of the 2 keys of an acknowledged transaction");
+        var lengths = CutScenarios.LengthsOf(await CutScenarios.BackupOf(stage).TakeAsync(), lists.X, lists.Y);
+        stage.Expect(lengths is [1, 1], $"after an acknowledged transaction a backup has the lengths {string.Join(" and ", lengths)}");
     }
 
     /// <summary>A backup drops intents too. So the record is taken from a store, to test the restore alone.</summary>

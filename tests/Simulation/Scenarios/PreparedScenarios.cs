@@ -92,6 +92,9 @@ internal static class PreparedScenarios
         await FillAsync(freeShare: 0.01, isFull: false);
         stage.Expect(!(await lists.TryAsync(stage.C, lists.Appends(lists.Z, lists.Z))).IsAcknowledged, "full disks took a new value");
         await lists.CommitAsync("full disks kept a prepared transaction from its commit", held);
+        await stage.PassAsync(0.5);
+        var isFree = !stage.World.History.Stored.Last(stored => stored.Key == lists.X).Set.HasIntent();
+        stage.Expect(isFree, "full disks kept a committed transaction from freeing its keys");
         await FillAsync(freeShare: 1, isFull: false);
 
         held = await lists.HoldAsync(stage.C, lists.Appends(lists.X, lists.Y));

@@ -14,7 +14,7 @@ internal static class RecoveryScenarios
     /// <summary>How to tell each phase from what the other nodes have stored since the transaction began.</summary>
     private static readonly (string Name, Func<IEnumerable<StoredSet>, bool> IsReached)[] Phases =
     [
-        ("its begin", static stored => HasEntry(stored, TransactionState.Pending)),
+        ("its entry", static stored => HasEntry(stored, TransactionState.Staging)),
         ("one prepare", static stored => CountKeys(stored, withIntent: true) > 0),
         ("all prepares", static stored => CountKeys(stored, withIntent: true) == 3),
         ("its commit", static stored => HasEntry(stored, TransactionState.Committed)),
@@ -75,6 +75,8 @@ internal static class RecoveryScenarios
     {
         await StartUntilAsync(stage, lists, static stored => CountKeys(stored, withIntent: true) > 0);
         stage.C.Kill();
+        // The write of the intent has only begun.
+        await stage.PassAsync(0.1);
         await Leftovers.RecordAsync(stage.World, TimeSpan.FromSeconds(15));
         await lists.ReadAsync(stage.A);
     }
@@ -110,10 +112,11 @@ internal static class RecoveryScenarios
     private static async Task StartUntilAsync(Stage stage, TransactionStage lists, Func<IEnumerable<StoredSet>, bool> isReached)
     {
         var (stored, before, coordinator) = (stage.World.History.Stored, stage.World.History.Stored.Count, stage.C.Name);
-        var answer = lists.TryAsync(stage.C, lists.Appends(lists.X, lists.Y, lists.Z));
-        while (!answer.IsCompleted && !isReached(stored.Skip(before).Where(each => each.Node != coordinator)))
+        _ = lists.TryAsync(stage.C, lists.Appends(lists.X, lists.Y, lists.Z));
+        var end = stage.World.Now + FreeWithin;
+        while (stage.World.Now < end && !isReached(stored.Skip(before).Where(each => each.Node != coordinator)))
             await stage.PassAsync(0.0002);
-        stage.Expect(!answer.IsCompleted, "the transaction ended before the fault");
+        stage.Expect(stage.World.Now < end, "the transaction never came to the phase of the fault");
     }
 
     private static bool HasEntry(IEnumerable<StoredSet> stored, TransactionState state) =>

@@ -20,9 +20,9 @@ internal static class Leftovers
         }
     }
 
-    /// <summary>None unless the record is a transaction table, whose key is a number.</summary>
+    /// <summary>None unless the record is a transaction table.</summary>
     public static List<TableEntry> EntriesOf(ObjectKey key, VersionSet set) =>
-        RegisterRecords.IsTransactions(key.Bucket) && int.TryParse(key.Key, out _) && RegisterRecords.ProposalOf(set) is { } record
+        TransactionTable.IsTable(key) && RegisterRecords.ProposalOf(set) is { } record
             ? TransactionTable.Read(record.Content).Entries
             : [];
 

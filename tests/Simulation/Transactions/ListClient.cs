@@ -30,8 +30,12 @@ internal sealed class ListClient(SimulatedWorld world, ListSender sender, Func<R
         var (count, appendShare) = (path == TransactionPath.OneKey ? 1 : _random.Next(2, 6), _random.Pick([0, 0.4, 0.6, 0.8]));
         // A transaction on one key skips the two-phase commit.
         var only = _random.Chance(0.15) ? pickKey(_random) : (ObjectKey?)null;
-        var transaction = sender.New(path, Enumerable.Range(0, count).Select(_ => only ?? pickKey(_random))
-            .Select(key => _random.Chance(appendShare) ? sender.Append(key) : new(key)));
+        var steps = Enumerable.Range(0, count).Select(_ => only ?? pickKey(_random))
+            .Select(key => _random.Chance(appendShare) ? sender.Append(key) : new(key));
+        // Beside a write, many keys that are only read get no locks.
+        if (path == TransactionPath.OneStage && _random.Chance(0.4))
+            steps = Enumerable.Range(0, 12).Select(_ => new ListStep(pickKey(_random))).Distinct().Append(sender.Append(pickKey(_random)));
+        var transaction = sender.New(path, steps);
         await (path == TransactionPath.Grain && transaction.Writes ? CommitOptimisticallyAsync(transaction.Steps) : CallAsync(transaction));
     }
 

@@ -4,6 +4,7 @@ using OrleansKv.Changes;
 using OrleansKv.Coordination.Buckets;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Transactions;
 using OrleansKv.Pinning;
 using OrleansKv.Storage;
 using OrleansKv.Topology.Ring;
@@ -13,7 +14,8 @@ namespace OrleansKv.Services.Changes.Journals;
 /// <summary>Serves and trims a node's journals, and numbers the keys that expire; pinned to the node.</summary>
 internal sealed class JournalGrain(
     NodeJournals journals, JournalStore store, BucketLookup buckets, Peers peers, RangeCompleteness completeness, ChangesOptions options,
-    INodeStore nodeStore, NodeHistory history, ConsensusCalls consensus, ILogger<JournalGrain> logger) : PinnedGrain, IJournalGrain
+    INodeStore nodeStore, NodeHistory history, ConsensusCalls consensus, AcknowledgedIntents intents, ILogger<JournalGrain> logger)
+    : PinnedGrain, IJournalGrain
 {
     /// <summary>Bound the work for one call, or for one journal in one tick.</summary>
     private const int MaxPages = 256, MaxReplyBytes = 128 << 10;
@@ -44,6 +46,7 @@ internal sealed class JournalGrain(
         if (!isPoll && journals.Find(bucket) is null)
             await buckets.ReadAsync(bucket, peers.Time.GetUtcNow() + peers.Options.ReplicaTimeout);
         if (journals.Find(bucket) is not { } journal) return new(JournalStatus.Off);
+        var isSettled = !request.SettlesIntents || await intents.SettleAsync(bucket) != Settling.Failed;
         var acknowledged = journal.LastEnded;
         if (journal.HighWatermark < 0) _ = store.FlushAsync();
         await WaitAsync(journal, acknowledged - 1, peers.Options.ReplicaTimeout * 0.8);
@@ -65,6 +68,7 @@ internal sealed class JournalGrain(
         isGap |= after.Run == 0 && completeness.LostDisk == true && after.Number < journal.Head.Runs[0].After;
         var reply = await ScanAsync(journal, request, from, end, isGap);
         if (journal.IsClosed) return new(JournalStatus.Off);
+        if (!isSettled) return reply with { IsEnd = false };
         return end >= acknowledged ? reply : reply.UpTo > from ? reply with { IsEnd = false } : new(JournalStatus.Unavailable);
     }
 

@@ -1,5 +1,6 @@
 using OrleansKv.Backup;
 using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Transactions;
 using OrleansKv.Pinning;
 using OrleansKv.Topology.Ring;
 
@@ -57,8 +58,12 @@ internal sealed class NodeCut(Guid id, CutState state, RingSnapshot ring, Catalo
 }
 
 /// <summary>Serves the node's part in cuts.</summary>
-internal sealed class CutGrain(NodeHistory history, CoordinationOptions options, TimeProvider time) : PinnedGrain, ICutGrain
+internal sealed class CutGrain(NodeHistory history, ParallelCommits commits, CoordinationOptions options, TimeProvider time)
+    : PinnedGrain, ICutGrain
 {
+    public ValueTask<bool> AnnounceAsync() =>
+        Waits.EndsWithinAsync(commits.PauseAsync(options.ReplicaTimeout), options.ReplicaTimeout / 2, time);
+
     public ValueTask<bool> HoldAsync(Guid cut, TimeSpan lease)
     {
         if (history.Hold(cut) is not { } held) return new(false);
