@@ -36,6 +36,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["soak"] = SoakBenchmark.RunAsync,
     ["sick"] = SickBenchmark.RunAsync,
     ["neighbors"] = NeighborsBenchmark.RunAsync,
+    ["several"] = SeveralBenchmark.RunAsync,
     ["order"] = OrderBenchmark.RunAsync,
 };
 

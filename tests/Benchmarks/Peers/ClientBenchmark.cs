@@ -33,18 +33,16 @@ internal sealed class ClientBenchmark(string[] rows, int rounds, TimeSpan time, 
                 parsed.GetRequiredValue(rows), parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds)),
                 TimeSpan.FromSeconds(parsed.GetValue(warmUp)));
             return PeersBenchmark.RunAsync(
-                (data, token) => benchmark.CompareAsync(parsed.GetValue(before)?.FullName, parsed.GetValue(tool)?.FullName, data, token));
+                (data, token) => benchmark.CompareAsync(parsed.GetValue(before), parsed.GetValue(tool), data, token));
         });
         var line = command.Parse(args);
         var code = await line.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });
         return line.Errors.Count > 0 ? 2 : code;
     }
 
-    private async Task<int> CompareAsync(string? before, string? tool, DirectoryInfo data, CancellationToken token)
+    private async Task<int> CompareAsync(FileInfo? other, FileInfo? built, DirectoryInfo data, CancellationToken token)
     {
-        tool ??= (await PeersBenchmark.UnpackAsync(data, token)).Tool;
-        if (before?.EndsWith(".dll", StringComparison.Ordinal) == false)
-            before = await PeersBenchmark.UnpackAsync(before, data.CreateSubdirectory("package"), token);
+        var (before, tool) = await PeersBenchmark.ToolsAsync(other, built, data, token);
         await using var earlier = before is null ? null : new Side("before", before, data);
         await using var current = new Side("current", tool, data);
         Side[] sides = earlier is null ? [current] : [earlier, current];

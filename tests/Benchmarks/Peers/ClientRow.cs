@@ -26,6 +26,9 @@ internal sealed record ClientRow(string Name, int Callers, bool IsWrite, string 
         new("put-large", 64, IsWrite: true, "large", 100 * 1024) { Keys = 128 },
         new("get-large", 64, IsWrite: false, "large", 100 * 1024) { Keys = 128 },
         new("get-many", 1, IsWrite: false) { KeysAtOnce = 1_000 },
+        new("counter-one", 1, IsWrite: true, "linearizable") { Rivals = 1 },
+        new("counter-32", 32, IsWrite: true, "linearizable") { Rivals = 1 },
+        new("counter-clients", 32, IsWrite: true, "linearizable") { Rivals = 8 },
         new("put-orleans", 1_000, IsWrite: true) { IsOverOrleans = true },
         new("get-orleans", 1_000, IsWrite: false) { IsOverOrleans = true },
     ];
@@ -34,6 +37,9 @@ internal sealed record ClientRow(string Name, int Callers, bool IsWrite, string 
 
     public int KeysAtOnce { get; private init; } = 1;
 
+    /// <summary>So many clients append an entry and raise one counter, in transactions; 0 for other rows.</summary>
+    public int Rivals { get; private init; }
+
     public bool IsOverOrleans { get; private init; }
 
     /// <summary>Makes a client, and a call that takes a key's number and says whether it has succeeded.</summary>
@@ -41,6 +47,7 @@ internal sealed record ClientRow(string Name, int Callers, bool IsWrite, string 
         string name, Uri[] urls, Dictionary<string, string> gateways)
     {
         var row = All.Single(each => each.Name == name);
+        if (row.Rivals > 0) return Counter.Connect(row, urls);
         var client = row.IsOverOrleans ? OverOrleans(gateways) : new KvHttpClient(new KvClientOptions { Endpoints = urls });
         var keys = Enumerable.Range(0, row.Keys).Select(key => new ObjectKey(row.Bucket, $"key-{key}")).ToArray();
         var value = new byte[row.ValueBytes];
@@ -82,4 +89,38 @@ internal sealed record ClientRow(string Name, int Callers, bool IsWrite, string 
 
     private static KvClientBase OverOrleans(Dictionary<string, string> gateways) =>
         new KvClient(new KvClientOptions { Orleans = new KvOrleansOptions { Gateways = gateways } });
+
+    private sealed class Counter(KvHttpClient[] clients, string bucket) : IAsyncDisposable
+    {
+        public static (IAsyncDisposable, Func<int, Task<bool>>) Connect(ClientRow row, Uri[] urls)
+        {
+            var clients = Enumerable.Range(0, row.Rivals).Select(_ => new KvHttpClient(new KvClientOptions { Endpoints = urls }));
+            var counter = new Counter([.. clients], row.Bucket);
+            return (counter, counter.AppendAsync);
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            foreach (var client in clients) await client.DisposeAsync();
+        }
+
+        private async Task<bool> AppendAsync(int caller)
+        {
+            try
+            {
+                await clients[caller % clients.Length].TransactAsync(async transaction =>
+                {
+                    var next = (await transaction.GetAsync(bucket, "counter") is { } last ? BitConverter.ToInt64(last.Bytes.Span) : 0) + 1;
+                    transaction.Put(bucket, $"entry-{next}", Workload.Value);
+                    transaction.Put(bucket, "counter", BitConverter.GetBytes(next));
+                });
+                return true;
+            }
+            catch (KvException)
+            {
+                // The table counts it.
+                return false;
+            }
+        }
+    }
 }

@@ -29,7 +29,7 @@ internal static class OrderBenchmark
         var tool = Symbols.Value<FileInfo>("--tool", "KV.DLL", "A built tool to run in place of the package.").AcceptExistingOnly();
         var command = new RootCommand("What the order in a Redis pipeline costs.") { seconds, before, tool };
         command.SetAction((parsed, _) => PeersBenchmark.RunAsync((data, token) => CompareAsync(
-            parsed.GetValue(before)?.FullName, parsed.GetValue(tool)?.FullName, TimeSpan.FromSeconds(parsed.GetValue(seconds)), data,
+            parsed.GetValue(before), parsed.GetValue(tool), TimeSpan.FromSeconds(parsed.GetValue(seconds)), data,
             token)));
         var line = command.Parse(args);
         var code = await line.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });
@@ -46,11 +46,10 @@ internal static class OrderBenchmark
         return 1;
     }
 
-    private static async Task<int> CompareAsync(string? before, string? tool, TimeSpan time, DirectoryInfo data, CancellationToken token)
+    private static async Task<int> CompareAsync(
+        FileInfo? other, FileInfo? built, TimeSpan time, DirectoryInfo data, CancellationToken token)
     {
-        tool ??= (await PeersBenchmark.UnpackAsync(data, token)).Tool;
-        if (before?.EndsWith(".dll", StringComparison.Ordinal) == false)
-            before = await PeersBenchmark.UnpackAsync(before, data.CreateSubdirectory("package"), token);
+        var (before, tool) = await PeersBenchmark.ToolsAsync(other, built, data, token);
         await using var earlier = before is null ? null : new Side("before", before, data);
         await using Side free = new("free", tool, data), strict = new("strict", tool, data);
         Side[] sides = earlier is null ? [free, strict] : [earlier, free, strict];

@@ -68,6 +68,15 @@ internal sealed class PeersBenchmark(int rounds, TimeSpan roundTime)
         return (package, await UnpackAsync(package, data, token));
     }
 
+    /// <summary>The assemblies of the two tools of a comparison. The current one is the package's unless it is given.</summary>
+    internal static async Task<(string? Before, string Current)> ToolsAsync(
+        FileInfo? before, FileInfo? current, DirectoryInfo data, CancellationToken token)
+    {
+        current ??= new((await UnpackAsync(data, token)).Tool);
+        if (before is null or { Extension: ".dll" }) return (before?.FullName, current.FullName);
+        return (await UnpackAsync(before.FullName, data.CreateSubdirectory("package"), token), current.FullName);
+    }
+
     internal static async Task<string> UnpackAsync(string package, DirectoryInfo data, CancellationToken token)
     {
         await ZipFile.ExtractToDirectoryAsync(package, Path.Combine(data.FullName, "tool"), token);

@@ -96,6 +96,8 @@ internal sealed class HttpWire(string bucket, int valueBytes = Workload.ValueByt
 /// <param name="depth">A write is a pipeline for so many different keys.</param>
 internal sealed class RedisWire(bool waits = true, int depth = 1) : Wire
 {
+    private const int KeysOfMset = 5;
+
     private readonly ArrayBufferWriter<byte> _sent = new();
 
     public override void Send(Request request)
@@ -105,6 +107,19 @@ internal sealed class RedisWire(bool waits = true, int depth = 1) : Wire
         {
             _sent.Write(Ascii($"*{1 + MgetRow.KeysAtOnce}\r\n$4\r\nMGET\r\n"));
             for (var i = 0; i < MgetRow.KeysAtOnce; i++) Add(Ascii($"{(request.Key + i) % Workload.Keys}"));
+            Socket.Send(_sent.WrittenSpan);
+            return;
+        }
+
+        if (request.Operation == Operation.WriteMany)
+        {
+            _sent.Write(Ascii($"*{1 + (2 * KeysOfMset)}\r\n$4\r\nMSET\r\n"));
+            for (var i = 0; i < KeysOfMset; i++)
+            {
+                Add(Ascii($"m{(request.Key + (i * 7_919)) % SetRow.Keys}"));
+                Add(Workload.Value);
+            }
+
             Socket.Send(_sent.WrittenSpan);
             return;
         }

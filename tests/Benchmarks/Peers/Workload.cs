@@ -7,6 +7,7 @@ internal enum Operation
     Create,
     CompareAndSet,
     ReadMany,
+    WriteMany,
     OpenAccount,
     ReadAccounts,
     WriteAccounts,
