@@ -112,6 +112,8 @@ internal sealed class SharedPages(TimeProvider time)
             var left = TimeSpan.FromTicks(Math.Max(0, (endsAt - spare - Now).Ticks));
             await ((Task)call.Task).WaitAsync(call.EndsAt <= endsAt ? Timeout.InfiniteTimeSpan : left, time, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+            // Not on the stack of the request, where each reader would wait for the one before.
+            await Task.Yield();
             cancellationToken.ThrowIfCancellationRequested();
             return call.Task.IsCompleted ? await call.Task : null;
         }
@@ -152,7 +154,7 @@ internal sealed class SharedPages(TimeProvider time)
         public Question After(ChangePage page) => this with { Request = Request with { Since = page.Next } };
     }
 
-    private sealed class Call(TimeSpan endsAt) : TaskCompletionSource<ChangePage>(TaskCreationOptions.RunContinuationsAsynchronously)
+    private sealed class Call(TimeSpan endsAt) : TaskCompletionSource<ChangePage>
     {
         public TimeSpan EndsAt => endsAt;
 

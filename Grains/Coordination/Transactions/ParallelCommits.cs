@@ -52,12 +52,14 @@ internal sealed class ParallelCommits(Peers peers)
 
     public void EndStaging()
     {
+        TaskCompletionSource? drained;
         lock (_lock)
         {
             if (--_staging > 0) return;
-            _drained?.SetResult();
-            _drained = null;
+            (drained, _drained) = (_drained, null);
         }
+
+        drained?.SetResult();
     }
 
     /// <summary>Makes no staging entries for a time. Completes when the earlier ones are decided.</summary>
@@ -66,7 +68,7 @@ internal sealed class ParallelCommits(Peers peers)
         lock (_lock)
         {
             _pausedUntil = peers.Time.GetElapsedTime(0) + duration;
-            return _staging == 0 ? Task.CompletedTask : (_drained ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            return _staging == 0 ? Task.CompletedTask : (_drained ??= new()).Task;
         }
     }
 }
