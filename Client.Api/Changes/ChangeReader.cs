@@ -16,8 +16,6 @@ internal sealed class ChangeReader(
     /// <summary>What every watcher may hold without a reservation, so that slow readers cannot starve the others.</summary>
     private const int FreeBytes = 16_384;
 
-    private const int BytesPerChange = 80;
-
     private static readonly TimeSpan KeyCheck = TimeSpan.FromSeconds(1);
 
     private static readonly ChangePage NoRoom = new(
@@ -32,8 +30,7 @@ internal sealed class ChangeReader(
         {
             var page = await AskAsync(FrontDoor.KeyOf(context), bucket, request, cancellationToken);
             if (page.Error is not null) return new(page, null);
-            var values = page.Changes.Sum(static change => change.Versions.Sum(static version => (long)version.Value.Length));
-            var bytes = values + page.Changes.Sum(static change => BytesPerChange + (2L * change.Key.Length));
+            var (bytes, values) = PageSize.Of(page);
             if (admission.ReserveForWatcher(Math.Max(0, bytes - FreeBytes)) is { } room)
             {
                 limits.Spend(budget, values);

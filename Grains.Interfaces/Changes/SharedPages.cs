@@ -6,7 +6,7 @@ namespace OrleansKv.Changes;
 /// </summary>
 internal sealed class SharedPages(TimeProvider time)
 {
-    private const int MaxKeptPages = 256, MaxKeptBytes = 64 << 10, BytesPerChange = 80;
+    private const int MaxKeptPages = 256, MaxKeptBytes = 64 << 10;
 
     /// <summary>A reader that waits no longer than this must ask all nodes itself.</summary>
     private static readonly TimeSpan BriefWait = TimeSpan.FromMilliseconds(600);
@@ -90,7 +90,7 @@ internal sealed class SharedPages(TimeProvider time)
         lock (_lock)
         {
             if (_calls.GetValueOrDefault(question) == call) _calls.Remove(question);
-            if (call.Readers > 1 && page is { Error: null, Changes.IsEmpty: false } && BytesOf(page) <= MaxKeptBytes
+            if (call.Readers > 1 && page is { Error: null, Changes.IsEmpty: false } && PageSize.Of(page).Bytes <= MaxKeptBytes
                 && _kept.TryAdd(question, page))
                 _keptOrder.Enqueue((question, Now));
             ForgetOldPages();
@@ -145,9 +145,6 @@ internal sealed class SharedPages(TimeProvider time)
         while (_keptOrder.TryPeek(out var oldest) && (_keptOrder.Count > MaxKeptPages || Now - oldest.At >= KeptFor))
             _kept.Remove(_keptOrder.Dequeue().Question);
     }
-
-    private static long BytesOf(ChangePage page) => page.Changes.Sum(static change =>
-        BytesPerChange + (2L * change.Key.Length) + change.Versions.Sum(static version => (long)version.Value.Length));
 
     private readonly record struct Question(object Scope, string Bucket, ChangesRequest Request)
     {
