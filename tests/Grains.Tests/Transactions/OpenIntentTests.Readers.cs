@@ -3,12 +3,10 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
 using OrleansKv.Consensus;
 using OrleansKv.Listing;
-using OrleansKv.Primitives.Catalog;
 using OrleansKv.Primitives.Consensus;
 using OrleansKv.Primitives.Versioning;
 using OrleansKv.Services.Changes;
 using OrleansKv.Services.Replication;
-using OrleansKv.Services.Transfer;
 using OrleansKv.Storage.Log;
 using OrleansKv.Usage;
 using OrleansKv.Versioning;
@@ -94,14 +92,7 @@ public sealed partial class OpenIntentTests
 
     private async Task<List<KeyVersions>> BackUpAsync()
     {
-        var (catalog, records) = (_kv.Service<NodeCatalog>().State, new List<KeyVersions>());
-        for (var range = 0; range < IntentCluster.Ranges; range++)
-        {
-            var page = await _kv.Grains.GetGrain<IBackupGrain>(0).ReadAsync(new(catalog.Cluster, catalog.Version, range));
-            Assert.True(page.Head is { Next: null, Gaps: [] }, $"{page}");
-            records.AddRange(PackedRecords.Unpack(page.Records));
-        }
-
+        var records = await new GrainBackup(_kv.Grains.GetGrain<IBackupGrain>(0)).TakeAsync();
         Assert.DoesNotContain(records, static each => each.Set.HasIntent() || RegisterRecords.IsInternal(each.Key.Bucket));
         return records.FindAll(each => each.Key.Bucket == _bucket);
     }
