@@ -93,6 +93,7 @@ internal sealed class RedisHandler(
         var input = connection.Transport.Input;
         session.Parser.IsTrusted = permissions.IsAuthenticated(session);
         PipelineEnd? end = null;
+        var delay = new CommitDelay(time);
         while (!session.IsClosing)
         {
             if (session.IsDraining) session.Replies.Pause();
@@ -121,12 +122,14 @@ internal sealed class RedisHandler(
 
             session.Upload.HoldRest(session.UnfinishedBytes, read.Buffer.Length);
             session.Grew(session.HeldBytes - held);
-            session.Keys.Start();
             input.AdvanceTo(read.Buffer.End);
+            var waiting = options.StrictOrder && end is null ? session.Keys.NotStarted : 0;
+            if (!read.IsCompleted && await delay.WaitForMoreAsync(input, waiting)) continue;
+            session.Keys.Start();
             await session.PublishAsync();
             if (read.IsCompleted) return false;
             // A write may yet close the barrier, and the next read must know. What arrives meanwhile then runs together.
-            if (options.StrictOrder) await session.Keys.WhenIdle();
+            if (options.StrictOrder) await delay.TimeAsync(waiting, session.Keys.WhenIdle());
         }
 
         return end is { IsOverdue: true };

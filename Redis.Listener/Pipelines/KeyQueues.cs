@@ -30,6 +30,15 @@ internal sealed class KeyQueues(IKeyStore store, StoreCaller caller, RedisOption
 
     public long HeldBytes => Volatile.Read(ref _bytes);
 
+    /// <summary>How much work waits for <see cref="Start"/>; 0 while some is running.</summary>
+    public int NotStarted
+    {
+        get
+        {
+            lock (_lock) return _workers == 0 ? _count : 0;
+        }
+    }
+
     /// <summary>When the commands that are being added were read from the socket.</summary>
     public long ArrivedAt { get; set; }
 
