@@ -265,6 +265,7 @@ public static class KvSiloBuilderExtensions
         services.AddMeasured(ChangeMetrics.Nodes);
         services.AddLifecycle<NodeJournals>();
         services.AddSingleton<JournalCalls>().AddSingleton<Watchers>().AddSingleton<LatestStates>().AddSingleton<ShownStates>();
+        services.AddSingleton<FeedFrontiers>();
         services.AddSingleton<FeedListing>().AddSingleton<FeedFollowing>();
         services.AddMeasured(FeedMetrics.Nodes);
         // The node's front door uses this one too.

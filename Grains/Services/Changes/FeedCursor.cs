@@ -25,6 +25,9 @@ internal sealed record FeedCursor(long RingVersion, ImmutableSortedDictionary<ul
     private const byte Format = 1;
     private const int MaxLength = 64 << 10;
 
+    /// <summary>In the numbers of entries.</summary>
+    private const long Second = 1_000_000;
+
     /// <summary>The nodes that have left unread since the reader was last at the end.</summary>
     public int Gone { get; init; }
 
@@ -36,6 +39,12 @@ internal sealed record FeedCursor(long RingVersion, ImmutableSortedDictionary<ul
 
     /// <summary>The cursor from before a range lost its quorum. The reader goes back to it when the range has one again.</summary>
     public (int Range, FeedCursor To)? Rewind { get; init; }
+
+    /// <summary>False while it tells the exact time at which its reader began, which no other reader has.</summary>
+    public bool MayBeShared => Listing is null && Rewind is null && RoundStart is var start
+        && Nodes.Values.All(node => !node.IsStart || node.DeliveredAfter <= start);
+
+    private long RoundStart => ((Nodes.Values.Max(static node => node.Position.Number) / Second) - 2) * Second;
 
     /// <summary>42 bits of a hash, so that long names do not make long cursors.</summary>
     public static ulong IdOf(string node) => KeyHash.Of("", node) >> 22;
@@ -72,10 +81,22 @@ internal sealed record FeedCursor(long RingVersion, ImmutableSortedDictionary<ul
     /// </summary>
     public FeedCursor Rounded()
     {
-        const long Second = 1_000_000;
-        var start = ((Nodes.Values.Max(static node => node.Position.Number) / Second) - 2) * Second;
+        var start = RoundStart;
         return Listing is not null || Rewind is not null ? this : WithEach(node =>
             node.IsStart ? node with { DeliveredAfter = Math.Max(node.DeliveredAfter, Math.Min(start, node.Position.Number)) } : node);
+    }
+
+    /// <summary>Whether the other one is further in a journal, and in none less far.</summary>
+    public bool IsBehind(FeedCursor other)
+    {
+        var isBehind = false;
+        foreach (var (id, ((run, number), _, _, _)) in Nodes)
+        {
+            if (!other.Nodes.TryGetValue(id, out var theirs) || theirs.Position.Run != run || theirs.Position.Number < number) return false;
+            isBehind |= theirs.Position.Number > number;
+        }
+
+        return isBehind;
     }
 
     public string Write(string bucket)

@@ -186,12 +186,19 @@ internal sealed class FeedFollowing(Peers peers, BucketLookup buckets, JournalCa
         if (replies.Any(static each => each.Reply?.Status == JournalStatus.Off)
             && await buckets.ReadAsync(query.Bucket, query.Deadline) is { Properties.Changes: false })
             return null;
-        return [.. replies.Where(static each => each.Reply?.Entries is not null).Select(each => Of(each.Node, each.Reply!))];
+        var answered = replies.Where(static each => each.Reply?.Entries is not null);
+        return [.. answered.Select(each => CutAt(query.Until, Of(each.Node, each.Reply!)))];
 
         // The bucket was empty when it got or lost its type. Keys from before are read as they would be stored now.
         Read Of(string node, JournalReply reply) => new(node, reply, JournalEntry.Unpack(reply.Entries!.Value.AsSpan(), reply.From.Number)
             .ConvertAll(entry => query.HasCells ? entry : entry with { Key = entry.Name }));
     }
+
+    private static Read CutAt(FeedCursor? until, Read journal) =>
+        until?.Of(journal.Node).Position is var (run, number) && journal.Reply is { Status: JournalStatus.Ok, From: var from } reply
+        && run == from.Run && number >= from.Number && number < reply.UpTo
+            ? new(journal.Node, reply with { UpTo = number, IsEnd = false }, journal.Entries.FindAll(entry => entry.Number <= number))
+            : journal;
 
     private sealed record Read(string Node, JournalReply Reply, List<JournalEntry> Entries);
 }

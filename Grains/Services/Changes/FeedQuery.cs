@@ -22,6 +22,9 @@ internal sealed record FeedQuery(string Bucket, string Prefix, int Limit, int Ma
     /// <summary>Whether a page without more must have all that was acknowledged before. Readers that wait hear of the rest soon.</summary>
     public bool MustCatchUp { get; init; } = true;
 
+    /// <summary>The positions at which a step ends at the latest; null for the ends of the journals.</summary>
+    public FeedCursor? Until { get; init; }
+
     public BucketProperties Properties => Known.Properties;
 
     public bool HasCells => Properties.Type is not null;
@@ -61,6 +64,9 @@ internal sealed record FeedPage(FeedCursor? Next, List<FeedItem> Items, bool Mor
     public long? Oldest { get; init; }
 
     public bool HasCells { get; init; }
+
+    /// <summary>Whether the reader has caught up with other watchers: see <see cref="FeedFrontiers"/>.</summary>
+    public bool IsAtFrontier { get; init; }
 
     public static FeedPage Failed(RequestError error) => new(null, [], false) { Error = error };
 }

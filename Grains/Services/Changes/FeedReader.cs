@@ -22,7 +22,7 @@ namespace OrleansKv.Services.Changes;
 /// </summary>
 internal sealed class FeedReader(
     Peers peers, BucketLookup buckets, NodeCatalog catalog, NodeJournals journals, FeedListing listing, FeedFollowing following,
-    Watchers watchers, SharedPages shared, ChangesOptions options)
+    Watchers watchers, FeedFrontiers frontiers, SharedPages shared, ChangesOptions options)
 {
     /// <summary>Bounds the memory of the pages that are being made.</summary>
     private const int MaxSteps = 32;
@@ -90,8 +90,15 @@ internal sealed class FeedReader(
             query = query with { MustCatchUp = !mayRelyOnPolls };
             var page = (mayRelyOnPolls && busySince == began ? watcher?.FindIdle(cursor!, peers.Ring.Snapshot.Version) : null)
                 ?? await StepAsync(query, cursor, isFromNow, stuck, token) with { HasCells = query.HasCells };
-            if (mayRelyOnPolls) page = page with { Next = page.Next?.Rounded() };
+            if (mayRelyOnPolls && page.Next is { } next)
+            {
+                page = page with { Next = next.Rounded() };
+                if (page.Items.Count > 0) frontiers.Note(query, page.Next);
+            }
+
             if (page.Items.Count > 0) return page with { Error = null, More = page.More || stuck.Count > 0 };
+            // The caller's next request may share that of other watchers.
+            if (page is { IsAtFrontier: true, Error: null }) return page;
             if (page.Error == FeedErrors.Off && peers.Time.GetElapsedTime(busySince) < Recheck)
             {
                 // Another node has heard first. This one is about to learn whether the bucket was dropped.
@@ -157,7 +164,7 @@ internal sealed class FeedReader(
             if (journals.Stopping.IsCompleted) return FeedPage.Failed(FeedErrors.Stopping);
             query = query with { Deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout };
             if (cursor is not null)
-                return await (cursor.Listing is null ? following.NextAsync(query, cursor, stuck) : listing.NextAsync(query, cursor));
+                return await (cursor.Listing is null ? FollowAsync(query, cursor, stuck) : listing.NextAsync(query, cursor));
             var start = await following.StartAsync(query);
             if (isFromNow || start.Next is null) return start;
             // A listing of one page has all that was acknowledged before the request.
@@ -169,5 +176,12 @@ internal sealed class FeedReader(
             _steps--;
             if (_queued.TryDequeue(out var next)) next.SetResult();
         }
+    }
+
+    private async Task<FeedPage> FollowAsync(FeedQuery query, FeedCursor cursor, HashSet<string> stuck)
+    {
+        var frontier = query.MustCatchUp ? null : frontiers.Ahead(query, cursor);
+        var page = await following.NextAsync(query with { Until = frontier }, cursor, stuck);
+        return page with { IsAtFrontier = frontier is not null && page.Next?.IsBehind(frontier) == false };
     }
 }

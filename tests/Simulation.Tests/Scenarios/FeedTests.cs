@@ -5,6 +5,7 @@ using OrleansKv.Deletions;
 using OrleansKv.Listing;
 using OrleansKv.Services.Changes;
 using OrleansKv.Services.Changes.Journals;
+using OrleansKv.Simulation.Changes;
 using OrleansKv.Simulation.Deletions;
 using OrleansKv.Versioning;
 
@@ -13,6 +14,43 @@ namespace OrleansKv.Simulation.Tests.Scenarios;
 /// <summary>The change feed of a healthy cluster.</summary>
 public sealed class FeedTests
 {
+    /// <summary>A page takes longer than a write, so no watcher ever finds the journals idle.</summary>
+    [Fact]
+    public Task Watchers_that_begin_at_different_times_share_their_pages_on_a_busy_bucket() => Scenario.RunAsync(3, kv =>
+    {
+        var (feed, written, isOver) = (new FeedSteps(kv), 0, false);
+        kv.LinksAround(static node => node == 1).ForEach(static link => link.ExtraDelay = TimeSpan.FromMilliseconds(5));
+        var writing = kv.Nodes[0].Process!.Run(async () =>
+        {
+            for (; !isOver; await kv.DelayAsync(TimeSpan.FromMilliseconds(7))) _ = feed.BeginWrites(written++, 1);
+        });
+        List<(HashSet<string> Keys, int From)> watchers = [Watch()];
+        kv.Pass(1);
+        var ofOne = kv.CountMessages(() => kv.Pass(1), "Fetch");
+
+        for (; watchers.Count < 12; kv.Pass(TimeSpan.FromMilliseconds(53))) watchers.Add(Watch());
+        kv.Pass(4);
+        Assert.InRange(kv.CountMessages(() => kv.Pass(1), "Fetch"), 1, 2 * ofOne);
+        isOver = true;
+        kv.Run(() => writing);
+        kv.Pass(1);
+        Assert.All(watchers, each => Assert.Subset(each.Keys, FeedSteps.Keys(each.From, written - each.From).ToHashSet()));
+
+        (HashSet<string>, int) Watch()
+        {
+            var (keys, since) = (new HashSet<string>(), feed.Read(new(ChangesRequest.Now), at: 1).Next);
+            _ = kv.Nodes[1].Process!.Run(async () =>
+            {
+                for (var grain = MirrorWorkload.GrainOf(kv.Nodes[1]); since is not null;)
+                {
+                    (_, var changes, since, _) = await grain.ReadAsync("b", new(since, Wait: ChangesRequest.MaxWait), default);
+                    keys.UnionWith(changes.Select(static change => change.Key));
+                }
+            });
+            return (keys, written);
+        }
+    });
+
     [Theory]
     [InlineData(Consistency.Eventual)]
     [InlineData(Consistency.Linearizable)]
