@@ -1,7 +1,7 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>Asks a node's acceptors for their votes on several keys. Sent only from feature level 3 on.</summary>
-/// <param name="Reads">A <see cref="ConsensusStep.Learn"/> for each key.</param>
+/// <param name="Reads">A <see cref="ConsensusStep.Learn"/> for each key. A <see cref="ConsensusStep.Confirm"/> gets only the term.</param>
 /// <param name="MaxBytes">Room for the records.</param>
 /// <param name="IsAtomic">Whether the node must have held all those votes at one moment.</param>
 [GenerateSerializer, Immutable, Alias("kv.VotesCall")]

@@ -35,6 +35,12 @@ internal sealed record TransactionPlan(ImmutableArray<KeySteps> Keys)
     /// back. It runs once for each attempt. Only a commit proves that the answers were of one moment, so it must have no side effects.
     /// </summary>
     public Func<ImmutableArray<RegisterAnswer?>, ValueTask<ImmutableArray<KeySteps>?>>? Then { get; init; }
+
+    /// <summary>Promises that <see cref="Then"/> has steps for all the keys that had none, and for no other.</summary>
+    public bool ThenTakesTheRest { get; init; }
+
+    /// <summary>Whether each key gets an intent that is final. A parallel commit needs that.</summary>
+    public bool PreparesEachKeyOnce => Then is null ? Keys.All(static key => !key.Steps.IsEmpty) : ThenTakesTheRest;
 }
 
 /// <summary>How a plan ended.</summary>

@@ -54,7 +54,7 @@ internal sealed class ClientTransactions(
     private async Task<TransactionResult> RunOnceAsync(Copy copy, OperationSteps steps, TransactionPlan plan)
     {
         var stored = copy.Stored;
-        plan = plan with { Keys = plan.Keys.Add(new(stored.Key, [])), Then = StoreAnswer };
+        plan = plan with { Keys = plan.Keys.Add(new(stored.Key, [])), Then = StoreAnswer, ThenTakesTheRest = true };
         var result = steps.ResultOf(await transactions.RunAsync(plan));
         if (result.Error is null) return result;
         if (!result.IsFinal()) return await ReplayAsync(copy, result.Error!);

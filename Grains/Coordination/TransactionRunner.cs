@@ -18,18 +18,19 @@ internal sealed class TransactionRunner(TransactionServices services, RequestRun
     {
         List<DataTarget> found = [];
         RequestError? refused = null;
+        TransactionRun? run = null;
         try
         {
             if (await FindAllAsync(plan.Keys, plan.Timeout, plan.NotAfter, found) is { } refusal) return new(refusal, []);
             var checkedPlan = plan.Then is null ? plan : plan with { Then = ThenAsync };
-            var run = new TransactionRun(services, checkedPlan, [.. found]);
+            run = new TransactionRun(services, checkedPlan, [.. found]);
             var result = await run.TryWithoutLocksAsync() ?? await queue.RunAsync(run);
             if (result.Error?.Outcome == FailureOutcome.Unknown) ConsensusMetrics.Unknown.Add(1);
             return refused is null ? result : new(refused, []);
         }
         finally
         {
-            foreach (var target in found) target.Room?.Dispose();
+            _ = FreeRoomAsync(found, run?.Ending ?? Task.CompletedTask);
         }
 
         async ValueTask<ImmutableArray<KeySteps>?> ThenAsync(ImmutableArray<RegisterAnswer?> answers)
@@ -46,6 +47,14 @@ internal sealed class TransactionRunner(TransactionServices services, RequestRun
     public ValueTask<(RequestError? Refusal, DataTarget? Target)> FindAsync(
         ObjectKey key, TimeSpan? timeout, DateTimeOffset? notAfter, long? adds = null) =>
         runner.PrepareAsync(key, r: null, w: null, timeout, sloppy: null, notAfter, adds, IsLinearizable);
+
+    /// <summary>A count of a bucket sees a write only when that is settled.</summary>
+    private static async Task FreeRoomAsync(List<DataTarget> targets, Task ending)
+    {
+        if (!targets.Exists(static target => target.Room is not null)) return;
+        await ending.ConfigureAwait(Turns.InTurn);
+        foreach (var target in targets) target.Room?.Dispose();
+    }
 
     /// <summary>Adds a target for each key. The first key of a bucket asks its quota for the bytes of all.</summary>
     private async ValueTask<RequestError?> FindAllAsync(

@@ -215,7 +215,8 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<ICoordinatorGrain>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<ICommandRunner>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<ConsensusCalls>().AddSingleton<AnswerPages>().AddSingleton<Registers>().AddSingleton<LinearizableRequests>();
-        services.AddSingleton<LearnerReads>().AddSingleton<SnapshotReads>().AddSingleton<ParallelCommits>().AddSingleton<ContendedKeys>();
+        services.AddSingleton<LearnerReads>().AddSingleton<SnapshotReads>().AddSingleton<ContendedKeys>();
+        services.AddSingleton<ParallelCommits>().AddSingleton<OwnCommits>().AddSingleton<Piggyback>();
         services.AddSingleton<TransactionServices>().AddSingleton<AcknowledgedIntents>();
         services.AddSingleton<TableChoice>().AddSingleton<LockQueue>().AddSingleton<TransactionRunner>().AddSingleton<ClientTransactions>();
         services.AddSingleton<ITransactionRunner>(static provider => provider.GetRequiredService<OwnCoordinators>());

@@ -4,12 +4,13 @@
 // 1. A state is returned only if each acceptor of a majority holds it at the same ballot, as a vote (see Acceptor). So it is chosen. Any
 //    state that was chosen before the read began is on one of them, so no later one is.
 // 2. The read changes nothing. It fences no half-accepted write, which may therefore still take effect.
-// 3. Everything else goes to the proposer: answers that differ, fail or are late, a range that moves, an intent in the way, and a value
-//    that has ended or is about to.
+// 3. Everything else goes to the proposer: answers that differ, fail or are late, a range that moves, a value that has ended or is
+//    about to, and a staged write, unless this node has answered its commit.
 // 4. So does a key without a record. Reaping removes an expired value without consensus, and a proposer may still continue from it.
 
 using System.Collections.Concurrent;
 using OrleansKv.Coordination.Quorums;
+using OrleansKv.Coordination.Transactions;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Topology.Membership;
 using OrleansKv.Topology.Ring;
@@ -17,27 +18,25 @@ using OrleansKv.Topology.Ring;
 namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>Runs the reads of clients in linearizable buckets. Safe on any thread.</summary>
-internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers registers)
+internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers registers, OwnCommits commits)
 {
     /// <summary>With so many more failed rounds than successful ones, only one read in so many tries a round.</summary>
     internal const int MaxMisses = 16;
 
     /// <summary>For commands such as SRANDMEMBER. There are as many as were ever used at once.</summary>
     private readonly ConcurrentQueue<Random> _randoms = new();
+    private readonly HitRate _rounds = new(missCost: 1, MaxMisses);
     private uint _reads;
-
-    /// <summary>Kept without a lock: of two reads at once, one may not be counted.</summary>
-    private int _misses;
 
     public async Task<RegisterResult> RunAsync(DataTarget target, RegisterOperation read)
     {
-        var (table, turn) = (peers.Replicas, Interlocked.Increment(ref _reads));
+        var (table, turn, latest) = (peers.Replicas, Interlocked.Increment(ref _reads), commits.Latest);
         var range = KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, table.Ring.KeyRanges);
-        var isWorthTrying = _misses < MaxMisses || turn % MaxMisses == 0;
+        var isWorthTrying = _rounds.IsGood || turn % MaxMisses == 0;
         if (isWorthTrying && MayLearn(read) && !table.Ring.Moves(range) && Begin(target, table, range, turn) is { } round)
         {
-            var result = await round.Task is { } chosen ? ResultOf(target.Key, chosen, read) : null;
-            _misses = Math.Clamp(_misses + (result is null ? 1 : -1), 0, MaxMisses);
+            var result = await round.Task is { } chosen ? ResultOf(target.Key, commits.Apply(chosen, latest), read) : null;
+            _rounds.Note(isHit: result is not null);
             if (result is { } learned) return learned;
         }
 

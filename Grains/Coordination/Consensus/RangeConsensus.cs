@@ -32,10 +32,14 @@ internal sealed record RangeConsensus(
     }
 
     /// <summary>This replica's answer for one key of a snapshot; null if it has none. On any thread.</summary>
-    public ValueTask<KeyVote?> ShowAsync(ConsensusRequest read, bool isSent) =>
-        Acceptor.TermOf(read.Key.Bucket) is var term && Acceptor.TryLearn(read, isSent) is { Status: ConsensusStatus.Ok } vote
+    public ValueTask<KeyVote?> ShowAsync(ConsensusRequest read, bool isSent)
+    {
+        var term = Acceptor.TermOf(read.Key.Bucket);
+        if (read.Step == ConsensusStep.Confirm) return new(Acceptor.Abstain(read) is null ? new KeyVote(0, VoteStanding.Held, term) : null);
+        return Acceptor.TryLearn(read, isSent) is { Status: ConsensusStatus.Ok } vote
             ? new(new KeyVote(vote.Ballot, VoteStanding.Vote, term, Accepted: vote.Accepted))
             : ShowInTurnAsync(read, isSent);
+    }
 
     private async ValueTask<KeyVote?> ShowInTurnAsync(ConsensusRequest read, bool isSent)
     {

@@ -14,6 +14,8 @@ internal sealed class ContendedKeys(TimeProvider time)
     private readonly Noted?[] _slots = new Noted?[1_024];
     private long _notedAt = long.MinValue;
 
+    private bool HasRecent => Volatile.Read(ref _notedAt) is not long.MinValue and var latest && IsRecent(latest);
+
     public void Note(IEnumerable<ObjectKey> keys)
     {
         var now = time.GetTimestamp();
@@ -24,10 +26,14 @@ internal sealed class ContendedKeys(TimeProvider time)
     /// <summary>The index of the key to lock first; null unless two or more are contended.</summary>
     public int? FirstOf(IEnumerable<ObjectKey> keys)
     {
-        if (Volatile.Read(ref _notedAt) is var latest && (latest == long.MinValue || !IsRecent(latest))) return null;
-        var contended = keys.Index().Where(each => SlotOf(each.Item) is { } noted && noted.Key == each.Item && IsRecent(noted.At)).ToList();
+        if (!HasRecent) return null;
+        var contended = keys.Index().Where(each => Contains(each.Item)).ToList();
         return contended.Count < 2 ? null : contended.MinBy(static each => KeyHash.Of(each.Item)).Index;
     }
+
+    public bool ContainsAny(List<ObjectKey> keys) => HasRecent && keys.Exists(Contains);
+
+    private bool Contains(ObjectKey key) => SlotOf(key) is { } noted && noted.Key == key && IsRecent(noted.At);
 
     private bool IsRecent(long at) => time.GetElapsedTime(at) < Remember;
 

@@ -1,4 +1,3 @@
-using OrleansKv.Admission.Memory;
 using OrleansKv.Coordination.Quorums;
 
 namespace OrleansKv.Coordination.Transactions;
@@ -6,8 +5,8 @@ namespace OrleansKv.Coordination.Transactions;
 /// <summary>What a node's transactions share in order to commit in one round. Safe on any thread.</summary>
 internal sealed class ParallelCommits(Peers peers)
 {
-    private const int MaxUnsettled = 256;
-    private const long MaxUnsettledBytes = 4 << 20;
+    /// <summary>A failed snapshot costs a staging transaction its attempt, which is about as much as so many others have saved.</summary>
+    private const int SnapshotMissCost = 4;
 
     private readonly Lock _lock = new();
 
@@ -21,8 +20,8 @@ internal sealed class ParallelCommits(Peers peers)
     /// <summary>Whether all nodes understand entries with the coordinator's number.</summary>
     public bool AreAllowed => peers.Level >= FeatureLevel.PeerProof;
 
-    /// <summary>The transactions that were answered before their keys were settled. No admission control counts those any more.</summary>
-    public WorkUnderWay Unsettled { get; } = new(MaxUnsettled, MaxUnsettledBytes);
+    /// <summary>Whether the snapshots beside writes have lately succeeded.</summary>
+    public HitRate Snapshots { get; } = new(SnapshotMissCost, limit: 4 * SnapshotMissCost, margin: 4 * SnapshotMissCost);
 
     public long NextNumber() => Interlocked.Decrement(ref _number);
 

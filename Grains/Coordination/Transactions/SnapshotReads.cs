@@ -5,8 +5,11 @@
 //    the second begins. If only one other node is needed, that looks twice itself, between this node's two looks.
 // 2. Those answers prove each key's state to be the chosen one: see Learner.Proves. A majority is enough for a record that is known to be a
 //    vote. A key without a record, or with one that may be a copy, takes all its replicas.
-// 3. No state has a staged write. A transaction that had committed by that moment has therefore settled each of these keys that it writes.
-// 4. The read changes nothing, and gives up on anything else. Its caller then asks the proposers.
+// 3. A staged write counts only if this node knew of its commit before the read began, and no state has another. So the read has all the
+//    writes of each transaction that had committed by that moment.
+// 4. For a staging transaction, a majority of one locked key's acceptors has promised no later term than its last, at that moment. A
+//    recovery begins a later term at each key before it commits, so the transaction still has all its locks.
+// 5. The read changes nothing, and gives up on anything else. Its caller then asks the proposers.
 
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Quorums;
@@ -15,8 +18,16 @@ using OrleansKv.Transactions;
 
 namespace OrleansKv.Coordination.Transactions;
 
+/// <summary>A transaction that takes a snapshot while it holds other keys.</summary>
+/// <param name="Written">
+/// The time of its writes, in Unix milliseconds. A later range delete would take those, so it must see nothing that may follow one.
+/// </param>
+/// <param name="LastTerm">Null unless it is staging.</param>
+/// <param name="Locked">One of the keys that it holds.</param>
+internal sealed record SnapshotWriter(long Written, long? LastTerm, DataTarget Locked);
+
 /// <summary>Runs the reads of transactions at the acceptors. Safe on any thread.</summary>
-internal sealed class SnapshotReads(Peers peers, ConsensusCalls links, LearnerReads learner)
+internal sealed class SnapshotReads(Peers peers, ConsensusCalls links, LearnerReads learner, OwnCommits commits)
 {
     /// <summary>Room for records beyond that for the answers: commands may read a small part of a value.</summary>
     private const long SpareBytes = 1 << 20;
@@ -36,19 +47,16 @@ internal sealed class SnapshotReads(Peers peers, ConsensusCalls links, LearnerRe
     public bool Takes(ImmutableArray<RegisterOperation> steps) => steps.All(step => !step.Writes() && learner.MayLearn(step));
 
     /// <summary>One result for each key; null if the proposers must answer.</summary>
-    /// <remarks>
-    /// <paramref name="written"/>: the time of the reader's own writes, in Unix milliseconds. A range delete after that time would take
-    /// those, so the reader must see nothing that may follow one.
-    /// </remarks>
     public async ValueTask<RegisterResult[]?> TryReadAsync(
-        DataTarget[] targets, ImmutableArray<KeySteps> keys, long maxBytes, long written = long.MaxValue)
+        DataTarget[] targets, ImmutableArray<KeySteps> keys, long maxBytes, SnapshotWriter? writer = null)
     {
         var began = peers.Time.GetTimestamp();
-        if (await BeginAsync(targets, maxBytes + SpareBytes) is not { } snapshot) return null;
+        if (await BeginAsync(targets, writer?.LastTerm is null ? null : writer.Locked, maxBytes + SpareBytes) is not { } snapshot) return null;
         var others = snapshot.Nodes.FindAll(node => node != snapshot.Own);
         foreach (var (node, votes) in others.Zip(await AskAsync(others, node => node.Call(snapshot.ShareOfRoom, others.Count == 1))))
             if (!node.Take(votes)) return null;
-        if (ResultsOf(snapshot, targets, keys, maxBytes, written) is not { } results) return null;
+        if (writer?.LastTerm is { } lastTerm && !HasPromisedAtMost(snapshot.Keys[^1], lastTerm)) return null;
+        if (ResultsOf(snapshot, targets, keys, maxBytes, writer?.Written ?? long.MaxValue) is not { } results) return null;
 
         var again = others.Count > 1 ? others : [];
         var asking = AskAsync(again, static node => ConsensusCalls.BallotsOf(node.Call(0, isAtomic: false)));
@@ -59,12 +67,18 @@ internal sealed class SnapshotReads(Peers peers, ConsensusCalls links, LearnerRe
         return isUnchanged && peers.Time.GetElapsedTime(began) < peers.Options.ReplicaTimeout ? results : null;
     }
 
+    /// <summary>A majority was asked.</summary>
+    private static bool HasPromisedAtMost(AskedKey key, long term) =>
+        key.Answers.TrueForAll(answer => answer.Node.Votes[answer.Place].Term is > 0 and var promised && promised <= term);
+
     /// <summary>Reads this node's votes, and picks the others for each key. Null if it is known by then that the read would fail.</summary>
-    private async ValueTask<Snapshot?> BeginAsync(DataTarget[] targets, long room)
+    /// <remarks><paramref name="locked"/>: a further key, of which only the term is asked.</remarks>
+    private async ValueTask<Snapshot?> BeginAsync(DataTarget[] read, DataTarget? locked, long room)
     {
+        DataTarget[] targets = locked is null ? read : [.. read, locked];
         var (table, turn, isWide) = (peers.Replicas, Interlocked.Increment(ref _turn), _wideReadsLeft > 0);
         if (isWide) _wideReadsLeft--;
-        var snapshot = new Snapshot(peers.Node, targets.Length, room);
+        var snapshot = new Snapshot(peers.Node, targets.Length, room) { LatestCommit = commits.Latest };
         var homesOf = new ImmutableArray<ReplicaReference>[targets.Length];
         var reads = new ConsensusRequest[targets.Length];
         foreach (var (i, (key, bucket, _, _)) in targets.Index())
@@ -72,7 +86,8 @@ internal sealed class SnapshotReads(Peers peers, ConsensusCalls links, LearnerRe
             var range = KeySpace.RangeOf(key.Bucket, key.Key, table.Ring.KeyRanges);
             if (table.Ring.Moves(range)) return null;
             homesOf[i] = table.HomeReplicas(range, bucket.N);
-            reads[i] = new ConsensusRequest(ConsensusStep.Learn, range, table.Ring.VersionOf(range), bucket.N, key);
+            var step = i < read.Length ? ConsensusStep.Learn : ConsensusStep.Confirm;
+            reads[i] = new ConsensusRequest(step, range, table.Ring.VersionOf(range), bucket.N, key);
             snapshot.Keys[i] = new(homesOf[i].Length);
             if (!peers.SparesOwnDisk && homesOf[i].Any(home => home.Node == peers.Node)) snapshot.Ask(peers.Node, i, reads[i]);
         }
@@ -82,8 +97,9 @@ internal sealed class SnapshotReads(Peers peers, ConsensusCalls links, LearnerRe
         foreach (var (i, key) in snapshot.Keys.Index())
         {
             var own = key.Answers is [var (node, place)] ? node.Votes[place] : (KeyVote?)null;
-            if (StoredIntents.IntentOf(own?.Accepted) is { Staged: not null }) return null;
-            var count = own?.Standing == VoteStanding.Vote && !isWide ? Learner.QuorumOf(reads[i].N, key.Homes) : key.Homes;
+            if (StoredIntents.IntentOf(commits.Apply(own?.Accepted, snapshot.LatestCommit)) is { Staged: not null }) return null;
+            var isMajorityEnough = i == read.Length || (own?.Standing == VoteStanding.Vote && !isWide);
+            var count = isMajorityEnough ? Learner.QuorumOf(reads[i].N, key.Homes) : key.Homes;
             // The first one sends the value.
             var ballotOnly = reads[i] with { Known = long.MaxValue };
             foreach (var home in choices.Of(homesOf[i], count))
@@ -98,7 +114,7 @@ internal sealed class SnapshotReads(Peers peers, ConsensusCalls links, LearnerRe
     {
         var results = new RegisterResult[targets.Length];
         var answers = new KeyVote[BucketRules.MaxN];
-        foreach (var (i, key) in snapshot.Keys.Index())
+        foreach (var (i, key) in snapshot.Keys.Take(targets.Length).Index())
         {
             foreach (var (at, (node, place)) in key.Answers.Index()) answers[at] = node.Votes[place];
             var given = answers.AsSpan(0, key.Answers.Count);
@@ -110,6 +126,7 @@ internal sealed class SnapshotReads(Peers peers, ConsensusCalls links, LearnerRe
             }
 
             if (key.Answers[0].Node != snapshot.Own && !LearnerReads.IsSound(chosen)) return null;
+            chosen = commits.Apply(chosen, snapshot.LatestCommit);
             if (chosen?.Written.UnixMilliseconds > written || peers.Deletions.CutoffOf(targets[i].Key) >= written) return null;
             var read = new RegisterOperation(RegisterAction.Read) { Part = new(keys[i].Steps, Math.Max(0, room)) };
             if (learner.ResultOf(targets[i].Key, chosen, read) is not { Answer: { } answer } result) return null;
@@ -164,6 +181,8 @@ internal sealed class SnapshotReads(Peers peers, ConsensusCalls links, LearnerRe
     /// <summary>The questions and answers of one snapshot.</summary>
     private sealed class Snapshot(string self, int keys, long room)
     {
+        public long LatestCommit { get; init; }
+
         public List<AskedNode> Nodes { get; } = [new(self)];
 
         public AskedNode Own => Nodes[0];

@@ -11,15 +11,15 @@ internal sealed partial class TransactionAttempt
 
     private readonly long _written = Math.Max(run.Peers.Time.GetUtcNow().ToUnixTimeMilliseconds(), run.Cutoff + 1);
     private readonly KeyLock[] _locks = new KeyLock[run.Targets.Length];
+
+    /// <summary>The keys that have an intent, or may get one from a prepare without an answer.</summary>
+    private readonly bool[] _mayBeLocked = new bool[run.Targets.Length];
     private Task _renewing = Task.CompletedTask;
     private long _highestBallot;
 
     /// <summary>A prepare has failed. Others need not wait for this attempt while its remaining prepares end.</summary>
     private volatile bool _isDoomed;
     private volatile bool _hasRenewed;
-
-    /// <summary>Whether each key may have an intent. Otherwise one of them never gets it.</summary>
-    private bool _mayHaveAll;
 
     private enum KeyLock
     {
@@ -28,7 +28,7 @@ internal sealed partial class TransactionAttempt
         Staged,
     }
 
-    private bool MayCommitElsewhere => _wasStaged && _mayHaveAll;
+    private bool MayCommitElsewhere => isStaged && _mayBeLocked.Index().All(key => key.Item || run.IsUnlocked(key.Index));
 
     private async Task<(PlanResult? Result, bool IsPrepared)> PrepareWithHeartbeatsAsync()
     {
@@ -53,7 +53,7 @@ internal sealed partial class TransactionAttempt
     private void OnBlocked(ObjectKey key)
     {
         run.Contended.Note(manifest.Keys.Prepend(key));
-        if (_wasStaged && !_hasRenewed) Renew();
+        if (isStaged && !_hasRenewed) Renew();
     }
 
     private async Task<(PlanResult? Result, bool IsPrepared)> PrepareAllAsync()
@@ -76,9 +76,13 @@ internal sealed partial class TransactionAttempt
         var first = run.Contended.FirstOf(keys.Select(static each => each.Key)) is { } lowest && !run.IsUnlocked(lowest) ? lowest : -1;
         if ((first < 0 || await PrepareAsync(i => i == first ? keys[i].Steps : [], results))
             && await PrepareAsync(i => i == first || run.IsUnlocked(i) ? [] : keys[i].Steps, results)
-            && run.ReadsWithoutLocks && !await run.TryReadUnlockedAsync(results, _written))
+            && run.ReadsWithoutLocks && !await run.TryReadUnlockedAsync(results, _written, isStaged ? id.LastTerm : null))
+        {
+            // A staging entry does not list those keys, so only another attempt can lock them.
+            if (isStaged) return null;
             await PrepareAsync(i => run.IsUnlocked(i) ? keys[i].Steps : [], results);
-        _mayHaveAll = Array.TrueForAll(results, static result => IsLocked(result) || result.Error?.Outcome == FailureOutcome.Unknown);
+        }
+
         return KeyRounds.ResultOf(results, run.Plan.MaxBytes);
     }
 
@@ -91,7 +95,7 @@ internal sealed partial class TransactionAttempt
         var answered = await KeyRounds.RunAsync(asked.Length, left, async (at, room) =>
         {
             var (target, part) = (run.Targets[asked[at]], new KeyPart(stepsOf(asked[at]), room) { Owner = id, Written = _written });
-            var prepare = new RegisterOperation(RegisterAction.Prepare) { Part = part, WaitsBriefly = _wasStaged && !_hasRenewed };
+            var prepare = new RegisterOperation(RegisterAction.Prepare) { Part = part, WaitsBriefly = isStaged && !_hasRenewed };
             var result = await run.Registers.PrepareAsync(target, prepare, run.PrepareDeadline, () => OnBlocked(target.Key));
             if (result.Error is not null) _isDoomed = true;
             return result;
@@ -100,6 +104,7 @@ internal sealed partial class TransactionAttempt
         {
             var (error, answer, _) = results[i] = result;
             IsInDoubt |= error?.Outcome == FailureOutcome.Unknown;
+            _mayBeLocked[i] |= IsLocked(result) || error?.Outcome == FailureOutcome.Unknown;
             if (answer?.Kind == AnswerKind.Outdated) run.Cutoff = Math.Max(run.Cutoff, answer.Number);
             if (answer?.Kind != AnswerKind.Done) continue;
             _locks[i] = answer.Revision == 0 ? KeyLock.Locked : KeyLock.Staged;

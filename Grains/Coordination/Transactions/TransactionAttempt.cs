@@ -4,7 +4,8 @@
 //
 // 1. The table decides, and its decision is final. No key is settled forward before the entry says "committed".
 // 2. A staging entry and all its intents, each proposed no later than the transaction's last term, are a commit. The coordinator answers
-//    the client then, unless it has sent a heartbeat, which makes the entry pending. It does that as soon as it waits for a lock.
+//    the client then, unless it has sent a heartbeat, which makes the entry pending. It does that as soon as it waits for a lock. So the
+//    commit must not depend on the keys that it reads without locks, and their snapshot must prove that no recovery has freed the others.
 // 3. Another node aborts a staging entry only if it finds a key without the intent, in a later term. If it finds all, it commits. An entry
 //    cannot be written after the last term, so one that is absent in a later term is aborted.
 // 4. Only the coordinator commits a pending entry, and only after every prepare has succeeded. Any node may abort one, by wound-wait or
@@ -24,17 +25,19 @@ using OrleansKv.Transactions;
 namespace OrleansKv.Coordination.Transactions;
 
 /// <summary>One entry of a transaction table: prepare the keys, commit the entry, settle the keys, forget the entry.</summary>
-internal sealed partial class TransactionAttempt(TransactionRun run, TransactionId id, Manifest manifest)
+/// <remarks><paramref name="isStaged"/>: the entry is sent as staging, so another node may commit it.</remarks>
+internal sealed partial class TransactionAttempt(TransactionRun run, TransactionId id, Manifest manifest, bool isStaged = false)
 {
     private static readonly Task<RegisterResult> Untouched = Task.FromResult<RegisterResult>(default);
 
     private readonly TimeProvider _time = run.Peers.Time;
+    private readonly long _began = run.Peers.Time.GetTimestamp();
 
     /// <summary>The write of the entry. Its result has no answer if the table has given the number.</summary>
     private Task<RegisterResult> _opening = Untouched;
 
-    /// <summary>The entry was sent as staging, so another node may commit it.</summary>
-    private bool _wasStaged;
+    /// <summary>How long it took to get the answer that was given before the settles; null without one.</summary>
+    private TimeSpan? _answeredAfter;
 
     /// <summary>See <see cref="DecideAsync"/>.</summary>
     private TransactionState? _decision;
@@ -54,9 +57,8 @@ internal sealed partial class TransactionAttempt(TransactionRun run, Transaction
     /// <summary>Writes the entry beside the prepares that follow.</summary>
     public void Open(ImmutableArray<byte> encoded)
     {
-        var locksAll = run.Plan.Then is null && !run.ReadsWithoutLocks && run.Plan.Keys.All(static key => !key.Steps.IsEmpty);
-        _wasStaged = locksAll && run.Commits.TryBeginStaging();
-        var action = _wasStaged ? TableAction.Stage : TableAction.Open;
+        var action = isStaged ? TableAction.Stage : TableAction.Open;
+        run.Piggyback.Release();
         _opening = run.Registers.DecideAsync(id, action, _time.GetUtcNow() + (run.Left / 2), manifest: encoded);
     }
 
@@ -65,12 +67,12 @@ internal sealed partial class TransactionAttempt(TransactionRun run, Transaction
     {
         var preparing = PrepareWithHeartbeatsAsync();
         await ((Task)preparing).ConfigureAwait(Turns.InTurn);
-        if (_wasStaged && !preparing.IsCompletedSuccessfully) run.Commits.EndStaging();
+        if (isStaged && !preparing.IsCompletedSuccessfully) run.Commits.EndStaging();
         var (result, isPrepared) = await preparing;
         // The next transaction's prepares share the rounds of these settles.
         if (isPrepared) place?.Dispose();
         var answer = new TaskCompletionSource<PlanResult?>();
-        var ending = EndAsync(result, isPrepared, answer);
+        var ending = run.Ending = EndAsync(result, isPrepared, answer);
         if (await Waits.EndsWithinAsync(answer.Task, isPrepared ? run.Left : run.Left / 2, _time)) return await answer.Task;
         if (ending.IsFaulted) await ending;
         return ResultOf(result, isPrepared, areSettled: false);
@@ -79,24 +81,47 @@ internal sealed partial class TransactionAttempt(TransactionRun run, Transaction
     /// <summary>Gives the answer as soon as it is certain, and goes on until the keys are free.</summary>
     private async Task EndAsync(PlanResult? result, bool isPrepared, TaskCompletionSource<PlanResult?> answer)
     {
-        using var early = new EarlyAnswer(run, answer);
         try
         {
-            _decision = await DecideAsync(isPrepared, () => early.TryGive(result));
+            await RecordDecisionAsync(isPrepared, AnswerEarly);
+            Invariants.Assert(!answer.Task.IsCompleted || _decision != TransactionState.Aborted, "An answered transaction has committed.");
+            var isCommitted = _decision == TransactionState.Committed;
+            if (isPrepared && isCommitted && id.IsParallel()) AnswerEarly();
+            // The next attempt waits at each key for its settle.
+            if (isPrepared && _decision == TransactionState.Aborted) answer.TrySetResult(null);
+            await PiggybackAsync();
+            var areSettled = _decision is not null && await SettleAsync(isCommitted);
+            answer.TrySetResult(ResultOf(result, isPrepared, areSettled));
         }
         finally
         {
-            if (_wasStaged) run.Commits.EndStaging();
+            run.OwnCommits.Remove(id);
         }
 
-        Invariants.Assert(!answer.Task.IsCompleted || _decision != TransactionState.Aborted, "An answered transaction has committed.");
-        var isCommitted = _decision == TransactionState.Committed;
-        if (isPrepared && isCommitted && id.IsParallel()) early.TryGive(result);
-        // The next attempt waits at each key for its settle.
-        if (isPrepared && _decision == TransactionState.Aborted) answer.TrySetResult(null);
-        var areSettled = _decision is not null && await SettleAsync(isCommitted);
-        answer.TrySetResult(ResultOf(result, isPrepared, areSettled));
+        void AnswerEarly()
+        {
+            var bytes = run.Plan.Keys.Sum(static key => key.Bytes() + NodeLink.BytesPerMessage);
+            if (answer.Task.IsCompleted || !run.OwnCommits.TryAdd(id, bytes)) return;
+            _answeredAfter = _time.GetElapsedTime(_began);
+            answer.SetResult(result);
+        }
     }
+
+    private async Task RecordDecisionAsync(bool isPrepared, Action onParallelCommit)
+    {
+        try
+        {
+            _decision = await DecideAsync(isPrepared, onParallelCommit);
+        }
+        finally
+        {
+            if (isStaged) run.Commits.EndStaging();
+        }
+    }
+
+    /// <summary>Others may be waiting for a contended key.</summary>
+    private Task PiggybackAsync() =>
+        _answeredAfter is { } round && !run.Contended.ContainsAny(manifest.Keys) ? run.Piggyback.WaitAsync(round) : Task.CompletedTask;
 
     private PlanResult? ResultOf(PlanResult? result, bool isPrepared, bool areSettled) => _decision switch
     {
@@ -118,12 +143,13 @@ internal sealed partial class TransactionAttempt(TransactionRun run, Transaction
         IsInDoubt |= opened.Error?.Outcome == FailureOutcome.Unknown;
         if (entry is TransactionState.Committed or TransactionState.Aborted) return entry;
         if (!isPrepared || entry is null or TransactionState.Absent)
-            return _wasStaged && opened.Error?.Outcome != FailureOutcome.NotDone ? await WithdrawAsync() : TransactionState.Aborted;
+            return isStaged && opened.Error?.Outcome != FailureOutcome.NotDone ? await WithdrawAsync() : TransactionState.Aborted;
 
         Invariants.Assert(!_isDoomed && !IsInDoubt, "A transaction commits only after every prepare has succeeded.");
         if (entry == TransactionState.Staging && !_hasRenewed && CasPaxos.TermOf(_highestBallot) <= id.LastTerm) onParallelCommit();
+        await PiggybackAsync();
         var commit = await run.Registers.DecideAsync(id, TableAction.Commit, FinishDeadline);
-        if (commit.Error?.Outcome == FailureOutcome.NotDone && !_wasStaged) return TransactionState.Aborted;
+        if (commit.Error?.Outcome == FailureOutcome.NotDone && !isStaged) return TransactionState.Aborted;
         return Registers.StateOf(commit) is var state && state == TransactionState.Expected ? TransactionState.Absent : state;
     }
 
@@ -154,6 +180,7 @@ internal sealed partial class TransactionAttempt(TransactionRun run, Transaction
     {
         var isClean = AllSucceeded(await Task.WhenAll(settling)) && !IsInDoubt;
         await _opening;
+        await PiggybackAsync();
         if (isClean || !isCommitted) await run.Registers.DecideAsync(id, isClean ? TableAction.Forget : OwnAbort, FinishDeadline);
     }
 
@@ -162,23 +189,4 @@ internal sealed partial class TransactionAttempt(TransactionRun run, Transaction
     private PlanResult Unknown(string reason) => _locks.Contains(KeyLock.Staged) || (IsInDoubt && !run.OnlyReads)
         ? new(new(KvErrorCode.QuorumNotMet, $"{reason} The outcome is unknown.") { Outcome = FailureOutcome.Unknown }, [])
         : new(new RequestError(KvErrorCode.QuorumNotMet, $"{reason} The request was not done.").NotDone(), []);
-
-    /// <summary>Answers before the keys are settled, if the node has room for more such transactions.</summary>
-    private sealed class EarlyAnswer(TransactionRun run, TaskCompletionSource<PlanResult?> answer) : IDisposable
-    {
-        private long? _bytes;
-
-        public void TryGive(PlanResult? result)
-        {
-            if (_bytes is not null || run.Commits.Unsettled.IsFull) return;
-            _bytes = run.Plan.Keys.Sum(static key => key.Bytes() + NodeLink.BytesPerMessage);
-            run.Commits.Unsettled.Begin(_bytes.Value);
-            answer.SetResult(result);
-        }
-
-        public void Dispose()
-        {
-            if (_bytes is { } bytes) run.Commits.Unsettled.End(bytes);
-        }
-    }
 }

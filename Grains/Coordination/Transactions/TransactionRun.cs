@@ -6,7 +6,8 @@ namespace OrleansKv.Coordination.Transactions;
 
 /// <summary>What the transactions of a node share.</summary>
 internal sealed record TransactionServices(
-    Peers Peers, Registers Registers, TableChoice Tables, SnapshotReads Snapshots, ParallelCommits Commits, ContendedKeys Contended);
+    Peers Peers, Registers Registers, TableChoice Tables, SnapshotReads Snapshots, ParallelCommits Commits, OwnCommits OwnCommits,
+    ContendedKeys Contended, Piggyback Piggyback);
 
 /// <summary>Runs a plan until an attempt ends it, or its time is up. All attempts have the age of the first, so none starves.</summary>
 /// <param name="services">The node.</param>
@@ -32,6 +33,7 @@ internal sealed class TransactionRun(TransactionServices services, TransactionPl
 
     /// <summary>For each key, whether a snapshot reads it while the others are locked; null for none.</summary>
     private bool[]? _unlocked;
+    private bool _hasMissedSnapshot;
 
     public Peers Peers => services.Peers;
 
@@ -39,7 +41,14 @@ internal sealed class TransactionRun(TransactionServices services, TransactionPl
 
     public ParallelCommits Commits => services.Commits;
 
+    public OwnCommits OwnCommits => services.OwnCommits;
+
     public ContendedKeys Contended => services.Contended;
+
+    public Piggyback Piggyback => services.Piggyback;
+
+    /// <summary>Completes when the last attempt has settled its keys, which may be after the answer.</summary>
+    public Task Ending { get; set; } = Task.CompletedTask;
 
     public TransactionPlan Plan => plan;
 
@@ -118,13 +127,18 @@ internal sealed class TransactionRun(TransactionServices services, TransactionPl
     /// Reads the keys that get no lock, and fills in their results. The locks on the others are held from before until the commit, so the
     /// transaction takes effect at the moment of this snapshot. False if the keys need locks after all.
     /// </summary>
-    /// <remarks><paramref name="written"/>: the time of the transaction's writes, in Unix milliseconds.</remarks>
-    public async ValueTask<bool> TryReadUnlockedAsync(RegisterResult[] results, long written)
+    /// <param name="results">One for each key of the plan.</param>
+    /// <param name="written">The time of the transaction's writes, in Unix milliseconds.</param>
+    /// <param name="lastTerm">That of a staging transaction; otherwise null.</param>
+    public async ValueTask<bool> TryReadUnlockedAsync(RegisterResult[] results, long written, long? lastTerm)
     {
         int[] keys = [.. Enumerable.Range(0, targets.Length).Where(IsUnlocked)];
+        var writer = new SnapshotWriter(written, lastTerm, Locked: targets[Array.IndexOf(_unlocked!, false)]);
         var read = await services.Snapshots.TryReadAsync(
-            Array.ConvertAll(keys, i => targets[i]), [.. keys.Select(i => plan.Keys[i])], plan.MaxBytes, written);
+            Array.ConvertAll(keys, i => targets[i]), [.. keys.Select(i => plan.Keys[i])], plan.MaxBytes, writer);
         foreach (var (i, result) in keys.Zip(read ?? [])) results[i] = result;
+        Commits.Snapshots.Note(isHit: read is not null);
+        _hasMissedSnapshot |= read is null;
         return read is not null;
     }
 
@@ -159,17 +173,23 @@ internal sealed class TransactionRun(TransactionServices services, TransactionPl
     /// <summary>Writes an entry with this node's number, and does not wait for that.</summary>
     private TransactionAttempt Open(long started)
     {
-        var manifest = ManifestOf(started) with { LastTerm = Commits.LastTerm() };
+        var isStaged = plan.PreparesEachKeyOnce && (!ReadsWithoutLocks || MayCommitBeforeSnapshot()) && Commits.TryBeginStaging();
+        var manifest = ManifestOf(started, targets.Where((_, i) => !isStaged || !IsUnlocked(i))) with { LastTerm = Commits.LastTerm() };
         foreach (var target in targets) manifest.Replicas[target.Key.Bucket] = target.Bucket.N;
         var (n, encoded) = (TableN, manifest.Write());
         var table = OwnTableFor(encoded) ?? services.Tables.Beside(n, targets[0].Key);
-        var attempt = new TransactionAttempt(this, manifest.IdOf(n, table, Commits.NextNumber()), manifest);
+        var attempt = new TransactionAttempt(this, manifest.IdOf(n, table, Commits.NextNumber()), manifest, isStaged);
         attempt.Open(encoded);
         return attempt;
     }
 
-    private Manifest ManifestOf(long started) => new(
-        started, PrepareDeadline.ToUnixTimeMilliseconds(), Peers.Catalog.State.Version, [.. targets.Select(static target => target.Key)]);
+    /// <summary>No condition may depend on the snapshot, and that should be likely to succeed.</summary>
+    private bool MayCommitBeforeSnapshot() => !_hasMissedSnapshot && Commits.Snapshots.IsGood
+        && plan.Keys.Where((_, i) => IsUnlocked(i))
+            .All(static key => key.Steps.All(static step => step is { Action: RegisterAction.Read, Condition: null }));
+
+    private Manifest ManifestOf(long started, IEnumerable<DataTarget> listed) => new(
+        started, PrepareDeadline.ToUnixTimeMilliseconds(), Peers.Catalog.State.Version, [.. listed.Select(static target => target.Key)]);
 
     private int? OwnTableFor(ImmutableArray<byte> manifest) =>
         manifest.Length <= MaxSharedManifestBytes ? services.Tables.Own(TableN) : null;
@@ -177,7 +197,7 @@ internal sealed class TransactionRun(TransactionServices services, TransactionPl
     /// <summary>Has a table write the entry, and give it a number.</summary>
     private async Task<(RequestError? Error, TransactionAttempt? Attempt)> BeginAsync(long started)
     {
-        var (n, listed) = (TableN, ManifestOf(started));
+        var (n, listed) = (TableN, ManifestOf(started, targets));
         var (keys, manifest) = (listed.Keys, listed.Write());
         var begin = new RegisterOperation(RegisterAction.Decide) { Table = new(TableAction.Begin, 0) { Manifest = manifest } };
         var own = OwnTableFor(manifest);

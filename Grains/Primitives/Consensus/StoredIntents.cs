@@ -13,12 +13,15 @@ internal static class StoredIntents
         record?.Notes.Value is [RegisterRecords.FormatWithIntent, ..] ? RegisterNotes.Read(record.Notes).Intent : null;
 
     /// <summary>The record as if its transaction had committed. It keeps its ballot, so no replica may store it.</summary>
-    public static VersionSet WithCommit(this VersionSet set, TransactionId owner)
+    public static VersionSet WithCommit(this VersionSet set, TransactionId owner) =>
+        RegisterRecords.SetOf(RegisterRecords.ProposalOf(set)!.WithCommit(owner));
+
+    /// <inheritdoc cref="WithCommit(VersionSet, TransactionId)"/>
+    public static Proposal WithCommit(this Proposal record, TransactionId owner)
     {
-        var record = RegisterRecords.ProposalOf(set)!;
         var register = new Register(record, floor: 0);
         register.Settle(new Verdict(owner, IsCommitted: true));
-        return RegisterRecords.SetOf(register.Propose(record.Ballot));
+        return register.Propose(record.Ballot);
     }
 
     /// <summary>The record as if its transaction had aborted. It keeps its ballot, so no replica may store it.</summary>

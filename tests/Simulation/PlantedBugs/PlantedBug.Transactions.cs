@@ -66,6 +66,12 @@ internal static partial class PlantedBug
     /// <summary>A backup takes a staging transaction for one that has not committed.</summary>
     public const string StagingNotInBackup = "staging-not-in-backup";
 
+    /// <summary>A staging transaction takes its snapshot although a recovery has freed its keys.</summary>
+    public const string SnapshotOutlastsLocks = "snapshot-outlasts-locks";
+
+    /// <summary>A transaction's snapshot shows what came after a deletion that takes its own writes.</summary>
+    public const string SnapshotPassesDeletion = "snapshot-passes-deletion";
+
     /// <summary>A restore copies a record's intent.</summary>
     public const string RestoreKeepsIntent = "restore-keeps-intent";
 

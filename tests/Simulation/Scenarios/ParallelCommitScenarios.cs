@@ -18,6 +18,7 @@ internal static class ParallelCommitScenarios
     public static ImmutableArray<DirectedScenario> All { get; } =
     [
         new("one-round", With(OneRoundAsync)),
+        new("next-round", With(NextRoundAsync)),
         new("answered-commit", With(AnsweredAsync), PlantedBug.RecoveryAbortsCommit),
         new("missing-intent", With(MissingIntentAsync), PlantedBug.RecoveryCommitsPart),
         new("answered-listing", With(ListAsync), PlantedBug.ReaderSkipsIntents),
@@ -31,8 +32,7 @@ internal static class ParallelCommitScenarios
     private static async Task OneRoundAsync(Stage stage, TransactionStage lists)
     {
         await WarmUpAsync(stage, lists);
-        foreach (var from in stage.World.Nodes)
-            foreach (var to in stage.World.Nodes.Where(node => node != from)) lists.Delay(from, to, 0.02);
+        DelayEachHop(stage, lists);
         var began = stage.World.Now;
         await lists.AppendAsync(stage.C, lists.X, lists.Y, lists.Z);
         stage.Expect(stage.World.Now - began < TimeSpan.FromSeconds(0.11), $"a transaction took {stage.World.Now - began}");
@@ -49,6 +49,39 @@ internal static class ParallelCommitScenarios
         began = stage.World.Now;
         await lists.ReadAsync(stage.C);
         stage.Expect(stage.World.Now - began < TimeSpan.FromSeconds(0.06), $"a read of two keys took {stage.World.Now - began}");
+    }
+
+    /// <summary>What would otherwise wait for the round that records a commit.</summary>
+    private static async Task NextRoundAsync(Stage stage, TransactionStage lists)
+    {
+        ObjectKey[] reads = [.. Enumerable.Range(0, 4).Select(static i => Stage.Key with { Key = $"r{i}" })];
+        await lists.AppendAsync(stage.C, reads);
+        await WarmUpAsync(stage, lists);
+        DelayEachHop(stage, lists);
+        await lists.AppendAsync(stage.C, lists.X, lists.Y);
+        await WithinAsync(0.06, "a read of the own commit", async () => await lists.ReadAsync(stage.C) == (2, 2));
+
+        ListStep[] steps = [lists.Sender.Append(lists.X), .. reads.Select(static key => new ListStep(key))];
+        await WithinAsync(0.15, "a write beside a snapshot", async () => (await lists.TryAsync(stage.C, steps)).IsAcknowledged);
+
+        // The first ones make the proposers of the stored answers win their terms.
+        for (var i = 0; i < 40; i++) await WithinAsync(i < 39 ? 1 : 0.19, "a transaction with an idempotency key", WriteOnceAsync);
+
+        async Task<bool> WriteOnceAsync()
+        {
+            var put = new TransactionOperation(TransactionAction.Put, Stage.Key with { Key = $"{lists.X.Key}-once" }) { Value = [1] };
+            var request = new TransactionRequest([put]) { IdempotencyKey = $"{stage.World.Now.Ticks}" };
+            return await stage.World.AskAsync(stage.C, (ITransactionGrain grain) => grain.TransactAsync(request, default))
+                is { Error: null };
+        }
+
+        async Task WithinAsync(double seconds, string what, Func<Task<bool>> run)
+        {
+            var began = stage.World.Now;
+            stage.Expect(await run(), $"{what} failed");
+            stage.Expect(stage.World.Now - began < TimeSpan.FromSeconds(seconds), $"{what} took {stage.World.Now - began}");
+            await stage.PassAsync(0.5);
+        }
     }
 
     private static async Task AnsweredAsync(Stage stage, TransactionStage lists)
@@ -148,6 +181,12 @@ internal static class ParallelCommitScenarios
         }
 
         await lists.ReadAsync(stage.C);
+    }
+
+    private static void DelayEachHop(Stage stage, TransactionStage lists)
+    {
+        foreach (var from in stage.World.Nodes)
+            foreach (var to in stage.World.Nodes.Where(node => node != from)) lists.Delay(from, to, 0.02);
     }
 
     /// <summary>So that all proposers have their terms.</summary>
