@@ -53,7 +53,12 @@ internal sealed record JournalReply(
     [property: Id(1)] JournalPosition From = default,
     [property: Id(2)] CallBatch? Entries = null,
     [property: Id(3)] long UpTo = 0,
-    [property: Id(4)] bool IsEnd = false);
+    [property: Id(4)] bool IsEnd = false)
+{
+    /// <inheritdoc cref="Listing.HeldNames.MetIntents"/>
+    [Id(5)]
+    public bool MetIntents { get; init; }
+}
 
 [GenerateSerializer, Alias("kv.JournalStatus")]
 internal enum JournalStatus

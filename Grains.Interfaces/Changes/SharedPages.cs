@@ -67,9 +67,13 @@ internal sealed class SharedPages(TimeProvider time)
         lock (_lock)
         {
             ForgetOldPages();
-            // Nothing more is known to have changed only while another reader waits at the page's end.
             if (_kept.TryGetValue(question, out var kept))
-                return (kept with { More = kept.More || !_calls.ContainsKey(question.After(kept)) }, null, false);
+            {
+                // A client that is told of more asks without a wait, and so by itself. That is right only if nobody has gone on from here.
+                var isFollowed = _calls.ContainsKey(question.After(kept)) || _kept.ContainsKey(question.After(kept));
+                return (kept with { More = kept.More || !isFollowed }, null, false);
+            }
+
             if (_calls.TryGetValue(question, out var call))
             {
                 if (_followers >= MaxFollowers) return default;

@@ -37,7 +37,8 @@ internal sealed class TransactionRunner(TransactionServices services, RequestRun
         {
             if (await plan.Then!(answers) is not { } more) return null;
             // It may wait for room while it holds its keys, so it must not wait for its own share.
-            foreach (var target in found) target.Room?.Dispose();
+            if (more.Any(static each => !RegisterRecords.IsInternal(each.Key.Bucket)))
+                foreach (var target in found) target.Room?.Dispose();
             refused ??= await FindAllAsync(more, plan.Timeout, notAfter: null, found);
             return refused is null ? more : null;
         }

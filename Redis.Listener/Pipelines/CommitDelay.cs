@@ -9,7 +9,7 @@ namespace OrleansKv.Redis.Listener.Pipelines;
 /// </summary>
 internal sealed class CommitDelay(TimeProvider time)
 {
-    /// <summary>Fewer commands gain too little, and a lone caller must never wait.</summary>
+    /// <summary>Fewer commands would gain too little.</summary>
     private const int MinCommands = 4;
 
     private const int MaxDelayMilliseconds = 10;
@@ -18,20 +18,18 @@ internal sealed class CommitDelay(TimeProvider time)
 
     /// <summary>The commands that a batch waits for.</summary>
     private int _expected;
-    private TimeSpan _delay;
     private TimeSpan _countAt;
-    private TimeSpan? _waitEndsAt;
+    private TimeSpan _waitEndsAt;
 
     private TimeSpan Now => time.GetElapsedTime(0);
 
-    /// <summary>Runs a batch. The delay of the next one is at most half of its time.</summary>
+    /// <summary>Runs a batch. Its callers get half of its time to come back. Later commands do not wait.</summary>
     public async ValueTask TimeAsync(int commands, Task batch)
     {
         var began = Now;
         await batch;
         var now = Now;
-        _waitEndsAt = null;
-        _delay = TimeSpan.FromMilliseconds(Math.Clamp((long)(now - began).TotalMilliseconds / 2, 1, MaxDelayMilliseconds));
+        _waitEndsAt = now + TimeSpan.FromMilliseconds(Math.Clamp((now - began).TotalMilliseconds / 2, 1, MaxDelayMilliseconds));
         if (commands >= MinCommands && now >= _countAt) (_expected, _countAt) = (int.MaxValue, now + CountInterval);
     }
 
@@ -39,7 +37,7 @@ internal sealed class CommitDelay(TimeProvider time)
     public async ValueTask<bool> WaitForMoreAsync(PipeReader input, int waiting)
     {
         if (waiting == 0 || waiting >= _expected) return false;
-        var left = (_waitEndsAt ??= Now + _delay) - Now;
+        var left = _waitEndsAt - Now;
         if (left > TimeSpan.Zero && await HasInputAsync(input, left)) return true;
         // A little fewer, so that one slow caller does not cost each batch the whole delay.
         _expected = waiting < MinCommands ? 0 : waiting * 7 / 8;
@@ -51,8 +49,10 @@ internal sealed class CommitDelay(TimeProvider time)
         using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Ceiling(wait.TotalMilliseconds)), time);
         try
         {
-            input.AdvanceTo((await input.ReadAsync(timeout.Token)).Buffer.Start);
-            return true;
+            var buffer = (await input.ReadAsync(timeout.Token)).Buffer;
+            var hasInput = !buffer.IsEmpty;
+            input.AdvanceTo(buffer.Start);
+            return hasInput;
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {

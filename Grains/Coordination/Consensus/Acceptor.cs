@@ -155,7 +155,8 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         if (read.Status == ReadStatus.Missing) return ConsensusReply.Ok;
         if (read is not { Status: ReadStatus.Found, Set: { } record } || !record.IsRegister()) return ConsensusReply.NoVote;
         // The coordinator may have missed the deletion.
-        if (node.Deletions.CutoffOf(request.Key) is > 0 and var cutoff && record.Siblings[0].Written.UnixMilliseconds <= cutoff)
+        if (node.Deletions.CutoffOf(request.Key) is > 0 and var cutoff
+            && (record.Siblings[0].Written.UnixMilliseconds <= cutoff || StoredIntents.IntentOf(record)?.Staged?.Written <= cutoff))
             return ConsensusReply.NoVote;
         var reply = ReplyOf(record, request.Known);
         return isSent && reply.Bytes() > MaxLearnedBytes ? ConsensusReply.NoVote : reply;

@@ -23,6 +23,9 @@ internal sealed class ParallelCommits(Peers peers)
     /// <summary>Whether the snapshots beside writes have lately succeeded.</summary>
     public HitRate Snapshots { get; } = new(SnapshotMissCost, limit: 4 * SnapshotMissCost, margin: 4 * SnapshotMissCost);
 
+    /// <summary>Whether more are staging than one caller has: its last transaction, and its next.</summary>
+    public bool AreMany => Volatile.Read(ref _staging) > 2;
+
     public long NextNumber() => Interlocked.Decrement(ref _number);
 
     /// <summary>

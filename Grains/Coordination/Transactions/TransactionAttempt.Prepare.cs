@@ -49,6 +49,14 @@ internal sealed partial class TransactionAttempt
         }
     }
 
+    /// <summary>After an exception, it is not known which prepares have taken effect.</summary>
+    private void AssumeAllPrepared()
+    {
+        IsInDoubt = _isDoomed = true;
+        Array.Fill(_locks, KeyLock.Staged);
+        Array.Fill(_mayBeLocked, true);
+    }
+
     /// <summary>An older transaction may be waiting for this one, and cannot abort it while it is staging.</summary>
     private void OnBlocked(ObjectKey key)
     {

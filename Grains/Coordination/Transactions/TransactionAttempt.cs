@@ -5,7 +5,7 @@
 // 1. The table decides, and its decision is final. No key is settled forward before the entry says "committed".
 // 2. A staging entry and all its intents, each proposed no later than the transaction's last term, are a commit. The coordinator answers
 //    the client then, unless it has sent a heartbeat, which makes the entry pending. It does that as soon as it waits for a lock. So the
-//    commit must not depend on the keys that it reads without locks, and their snapshot must prove that no recovery has freed the others.
+//    keys that it reads without locks must have no conditions, and their snapshot must prove that no recovery has freed the others.
 // 3. Another node aborts a staging entry only if it finds a key without the intent, in a later term. If it finds all, it commits. An entry
 //    cannot be written after the last term, so one that is absent in a later term is aborted.
 // 4. Only the coordinator commits a pending entry, and only after every prepare has succeeded. Any node may abort one, by wound-wait or
@@ -14,7 +14,7 @@
 // 6. A prepare makes all checks, and a settle makes none. So every key can take a committed write.
 // 7. A committed entry is forgotten only after all its keys are settled.
 // 8. A key's stored value is always a committed one, but a client may hear of a later one. Whoever reads stored records without their
-//    proposers first has AcknowledgedIntents settle them.
+//    proposers takes the staged write from OwnCommits, or first has AcknowledgedIntents settle them.
 //
 // Below feature level 3, the entry is written first and gets its number from the table, and the answer follows the settles.
 
@@ -67,14 +67,18 @@ internal sealed partial class TransactionAttempt(TransactionRun run, Transaction
     {
         var preparing = PrepareWithHeartbeatsAsync();
         await ((Task)preparing).ConfigureAwait(Turns.InTurn);
-        if (isStaged && !preparing.IsCompletedSuccessfully) run.Commits.EndStaging();
+        if (!preparing.IsCompletedSuccessfully)
+        {
+            AssumeAllPrepared();
+            run.Ending = EndAsync(result: null, isPrepared: false, new());
+        }
+
         var (result, isPrepared) = await preparing;
-        // The next transaction's prepares share the rounds of these settles.
+        // The next transaction's prepares wait at the proposers, and share the rounds of these settles.
         if (isPrepared) place?.Dispose();
         var answer = new TaskCompletionSource<PlanResult?>();
-        var ending = run.Ending = EndAsync(result, isPrepared, answer);
+        run.Ending = EndAsync(result, isPrepared, answer);
         if (await Waits.EndsWithinAsync(answer.Task, isPrepared ? run.Left : run.Left / 2, _time)) return await answer.Task;
-        if (ending.IsFaulted) await ending;
         return ResultOf(result, isPrepared, areSettled: false);
     }
 
@@ -92,6 +96,11 @@ internal sealed partial class TransactionAttempt(TransactionRun run, Transaction
             await PiggybackAsync();
             var areSettled = _decision is not null && await SettleAsync(isCommitted);
             answer.TrySetResult(ResultOf(result, isPrepared, areSettled));
+        }
+        catch (Exception exception)
+        {
+            run.Logger.TransactionNotEnded(exception.Reason());
+            answer.TrySetResult(ResultOf(result, isPrepared, areSettled: false));
         }
         finally
         {
@@ -119,9 +128,10 @@ internal sealed partial class TransactionAttempt(TransactionRun run, Transaction
         }
     }
 
-    /// <summary>Others may be waiting for a contended key.</summary>
-    private Task PiggybackAsync() =>
-        _answeredAfter is { } round && !run.Contended.ContainsAny(manifest.Keys) ? run.Piggyback.WaitAsync(round) : Task.CompletedTask;
+    /// <summary>Many transactions share their rounds anyway, and others may be waiting for a contended key.</summary>
+    private Task PiggybackAsync() => _answeredAfter is { } round && !run.Commits.AreMany && !run.Contended.ContainsAny(manifest.Keys)
+        ? run.Piggyback.WaitAsync(round)
+        : Task.CompletedTask;
 
     private PlanResult? ResultOf(PlanResult? result, bool isPrepared, bool areSettled) => _decision switch
     {

@@ -7,7 +7,7 @@ namespace OrleansKv.Coordination.Transactions;
 /// <summary>What the transactions of a node share.</summary>
 internal sealed record TransactionServices(
     Peers Peers, Registers Registers, TableChoice Tables, SnapshotReads Snapshots, ParallelCommits Commits, OwnCommits OwnCommits,
-    ContendedKeys Contended, Piggyback Piggyback);
+    ContendedKeys Contended, Piggyback Piggyback, ILogger<TransactionRun> Logger);
 
 /// <summary>Runs a plan until an attempt ends it, or its time is up. All attempts have the age of the first, so none starves.</summary>
 /// <param name="services">The node.</param>
@@ -46,6 +46,8 @@ internal sealed class TransactionRun(TransactionServices services, TransactionPl
     public ContendedKeys Contended => services.Contended;
 
     public Piggyback Piggyback => services.Piggyback;
+
+    public ILogger Logger => services.Logger;
 
     /// <summary>Completes when the last attempt has settled its keys, which may be after the answer.</summary>
     public Task Ending { get; set; } = Task.CompletedTask;

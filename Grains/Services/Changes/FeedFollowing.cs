@@ -7,7 +7,8 @@ using OrleansKv.Topology.Ring;
 namespace OrleansKv.Services.Changes;
 
 /// <summary>Makes a page from the journals of all nodes. Used in the turns of the journal grain.</summary>
-internal sealed class FeedFollowing(Peers peers, BucketLookup buckets, JournalCalls calls, LatestStates states, ShownStates shown)
+internal sealed class FeedFollowing(
+    Peers peers, BucketLookup buckets, JournalCalls calls, LatestStates states, ShownStates shown, FeedFrontiers frontiers)
 {
     /// <summary>Bounds a page of few CRDTs with many cells.</summary>
     private const int MaxStoredKeys = 10_000;
@@ -53,11 +54,16 @@ internal sealed class FeedFollowing(Peers peers, BucketLookup buckets, JournalCa
         // This node's quorums are out of date until it has learned the cursor's ring.
         if (ring.Version < cursor.RingVersion) return new FeedPage(cursor, [], More: false) { Error = FeedErrors.TooFew };
 
+        // Only now: at the begin of a step, the reader's own last page is the latest.
+        var frontier = FindFrontier(query, cursor, journals);
+        if (frontier is not null) journals = journals.ConvertAll(journal => CutAt(frontier.Cursor, journal));
         var keys = Choose(query, ring, journals);
         var at = states.TimeOf(cursor, journals.Select(static journal => journal.Reply.UpTo).DefaultIfEmpty().Max());
         await states.ReadAsync(query, [.. keys.Values], cursor, at);
         await shown.ShowAsync(query, [.. keys.Values], at);
         var page = Advance(cursor, ring, journals, keys, stuck);
+        // A client that is told of more asks without a wait, and so by itself.
+        if (frontier is not null && !page.Next!.IsBehind(frontier.Cursor)) page = page with { IsAtFrontier = true, More = frontier.More };
         var isCutOff = 2 * journals.Count < ring.Nodes.Count();
         return stuck.Count > 0 || (isCutOff && !page.More) ? page with { Error = FeedErrors.TooFew } : page;
     }
@@ -173,7 +179,7 @@ internal sealed class FeedFollowing(Peers peers, BucketLookup buckets, JournalCa
     }
 
     /// <summary>The journals that answer; null if the feed is off.</summary>
-    private async Task<List<Read>?> AskAsync(FeedQuery query, IEnumerable<string> nodes, FeedCursor? cursor)
+    private async Task<List<Read>?> AskAsync(FeedQuery query, IEnumerable<string> nodes, FeedCursor? cursor, bool isSettled = false)
     {
         var replies = await Task.WhenAll(nodes.Select(async node =>
         {
@@ -186,18 +192,26 @@ internal sealed class FeedFollowing(Peers peers, BucketLookup buckets, JournalCa
         if (replies.Any(static each => each.Reply?.Status == JournalStatus.Off)
             && await buckets.ReadAsync(query.Bucket, query.Deadline) is { Properties.Changes: false })
             return null;
-        var answered = replies.Where(static each => each.Reply?.Entries is not null);
-        return [.. answered.Select(each => CutAt(query.Until, Of(each.Node, each.Reply!)))];
+        if (!isSettled && replies.Any(static each => each.Reply?.MetIntents == true))
+            return await AskAsync(query, nodes, cursor, isSettled: true);
+        return [.. replies.Where(static each => each.Reply?.Entries is not null).Select(each => Of(each.Node, each.Reply!))];
 
         // The bucket was empty when it got or lost its type. Keys from before are read as they would be stored now.
         Read Of(string node, JournalReply reply) => new(node, reply, JournalEntry.Unpack(reply.Entries!.Value.AsSpan(), reply.From.Number)
             .ConvertAll(entry => query.HasCells ? entry : entry with { Key = entry.Name }));
     }
 
-    private static Read CutAt(FeedCursor? until, Read journal) =>
-        until?.Of(journal.Node).Position is var (run, number) && journal.Reply is { Status: JournalStatus.Ok, From: var from } reply
-        && run == from.Run && number >= from.Number && number < reply.UpTo
-            ? new(journal.Node, reply with { UpTo = number, IsEnd = false }, journal.Entries.FindAll(entry => entry.Number <= number))
+    /// <summary>Null also if the reader could not get there, because it is behind in a journal that has not answered.</summary>
+    private Frontier? FindFrontier(FeedQuery query, FeedCursor cursor, List<Read> journals) =>
+        !query.MustCatchUp && frontiers.Ahead(query, cursor) is { } frontier
+        && !journals.Aggregate(cursor, (all, journal) => all.With(journal.Node, frontier.Cursor.Of(journal.Node))).IsBehind(frontier.Cursor)
+            ? frontier
+            : null;
+
+    private static Read CutAt(FeedCursor end, Read journal) =>
+        end.Of(journal.Node).Position.Number is var last && journal.Reply is { Status: JournalStatus.Ok } reply
+        && last >= reply.From.Number && last < reply.UpTo
+            ? new(journal.Node, reply with { UpTo = last, IsEnd = false }, journal.Entries.FindAll(entry => entry.Number <= last))
             : journal;
 
     private sealed record Read(string Node, JournalReply Reply, List<JournalEntry> Entries);

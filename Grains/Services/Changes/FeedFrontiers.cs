@@ -1,5 +1,8 @@
 namespace OrleansKv.Services.Changes;
 
+/// <summary>Where the latest page for a query has ended, and whether that had more.</summary>
+internal sealed record Frontier(FeedCursor Cursor, bool More);
+
 /// <summary>
 /// Brings watchers to one cursor, so that they share their pages. On a busy bucket, two pages that are made at different moments never end
 /// at the same positions. So a watcher that is behind another with its query ends its page at that one's cursor, the frontier. Used in the
@@ -10,11 +13,11 @@ internal sealed class FeedFrontiers(TimeProvider time)
     /// <summary>After this time, nobody may be at a frontier any more. It also bounds the memory.</summary>
     private static readonly TimeSpan KeptFor = TimeSpan.FromSeconds(1);
 
-    private readonly Dictionary<(string Bucket, string Prefix, int Limit, FeedDetail Detail), FeedCursor> _frontiers = [];
+    private readonly Dictionary<(string Bucket, string Prefix, int Limit, FeedDetail Detail), Frontier> _frontiers = [];
     private long _clearedAt;
 
     /// <summary>Null unless the cursor is behind the frontier.</summary>
-    public FeedCursor? Ahead(FeedQuery query, FeedCursor cursor)
+    public Frontier? Ahead(FeedQuery query, FeedCursor cursor)
     {
         if (time.GetElapsedTime(_clearedAt) >= KeptFor)
         {
@@ -22,13 +25,14 @@ internal sealed class FeedFrontiers(TimeProvider time)
             _clearedAt = time.GetTimestamp();
         }
 
-        return cursor.MayBeShared && _frontiers.TryGetValue(KeyOf(query), out var frontier) && cursor.IsBehind(frontier) ? frontier : null;
+        var frontier = cursor.MayBeShared ? _frontiers.GetValueOrDefault(KeyOf(query)) : null;
+        return frontier is not null && cursor.IsBehind(frontier.Cursor) ? frontier : null;
     }
 
-    /// <summary>Takes the cursor that a watcher is given.</summary>
-    public void Note(FeedQuery query, FeedCursor cursor)
+    /// <summary>Takes the end of a page that a watcher is given.</summary>
+    public void Note(FeedQuery query, Frontier end)
     {
-        if (Ahead(query, cursor) is null && cursor.MayBeShared) _frontiers[KeyOf(query)] = cursor;
+        if (Ahead(query, end.Cursor) is null && end.Cursor.MayBeShared) _frontiers[KeyOf(query)] = end;
     }
 
     private static (string, string, int, FeedDetail) KeyOf(FeedQuery query) => (query.Bucket, query.Prefix, query.Limit, query.Detail);

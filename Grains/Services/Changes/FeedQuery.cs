@@ -22,9 +22,6 @@ internal sealed record FeedQuery(string Bucket, string Prefix, int Limit, int Ma
     /// <summary>Whether a page without more must have all that was acknowledged before. Readers that wait hear of the rest soon.</summary>
     public bool MustCatchUp { get; init; } = true;
 
-    /// <summary>The positions at which a step ends at the latest; null for the ends of the journals.</summary>
-    public FeedCursor? Until { get; init; }
-
     public BucketProperties Properties => Known.Properties;
 
     public bool HasCells => Properties.Type is not null;

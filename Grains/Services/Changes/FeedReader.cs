@@ -93,7 +93,7 @@ internal sealed class FeedReader(
             if (mayRelyOnPolls && page.Next is { } next)
             {
                 page = page with { Next = next.Rounded() };
-                if (page.Items.Count > 0) frontiers.Note(query, page.Next);
+                if (page.Items.Count > 0) frontiers.Note(query, new(page.Next, page.More));
             }
 
             if (page.Items.Count > 0) return page with { Error = null, More = page.More || stuck.Count > 0 };
@@ -164,7 +164,7 @@ internal sealed class FeedReader(
             if (journals.Stopping.IsCompleted) return FeedPage.Failed(FeedErrors.Stopping);
             query = query with { Deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout };
             if (cursor is not null)
-                return await (cursor.Listing is null ? FollowAsync(query, cursor, stuck) : listing.NextAsync(query, cursor));
+                return await (cursor.Listing is null ? following.NextAsync(query, cursor, stuck) : listing.NextAsync(query, cursor));
             var start = await following.StartAsync(query);
             if (isFromNow || start.Next is null) return start;
             // A listing of one page has all that was acknowledged before the request.
@@ -176,12 +176,5 @@ internal sealed class FeedReader(
             _steps--;
             if (_queued.TryDequeue(out var next)) next.SetResult();
         }
-    }
-
-    private async Task<FeedPage> FollowAsync(FeedQuery query, FeedCursor cursor, HashSet<string> stuck)
-    {
-        var frontier = query.MustCatchUp ? null : frontiers.Ahead(query, cursor);
-        var page = await following.NextAsync(query with { Until = frontier }, cursor, stuck);
-        return page with { IsAtFrontier = frontier is not null && page.Next?.IsBehind(frontier) == false };
     }
 }

@@ -46,7 +46,10 @@ public sealed class SharedPagesTests
         await Task.WhenAll(early);
 
         Assert.Equal(("c1", true), await ReadAsync("c0") is var late ? (late.Next, late.More) : default);
-        _ = ReadAsync("c1");
+        Task[] next = [ReadAsync("c1"), ReadAsync("c1")];
+        Assert.False((await ReadAsync("c0")).More);
+        _requests[1].Answer.SetResult(PageOf("c2", "milk"));
+        await Task.WhenAll(next);
         Assert.False((await ReadAsync("c0")).More);
 
         _time.Advance(TimeSpan.FromSeconds(1));

@@ -14,7 +14,7 @@ public sealed class CommitDelayTests
     public CommitDelayTests() => _delay = new(_time);
 
     [Fact]
-    public async Task A_few_callers_never_wait()
+    public async Task Batches_of_a_few_commands_never_wait()
     {
         for (var i = 0; i < 1_000; i++)
         {
@@ -71,6 +71,28 @@ public sealed class CommitDelayTests
         _time.Advance(Batch / 2);
 
         Assert.False(await _delay.WaitForMoreAsync(_pipe.Reader, 2));
+    }
+
+    [Fact]
+    public async Task A_pipeline_that_comes_after_a_pause_does_not_wait()
+    {
+        for (var i = 0; i < 5; i++)
+        {
+            Assert.False(await WaitsAsync(20));
+            await RunAsync(20);
+            _time.Advance(TimeSpan.FromSeconds(i) + Batch);
+        }
+    }
+
+    [Fact]
+    public async Task A_drain_ends_the_wait_and_starts_the_commands()
+    {
+        await CountAsync(64);
+        var waiting = _delay.WaitForMoreAsync(_pipe.Reader, 20).AsTask();
+
+        _pipe.Reader.CancelPendingRead();
+
+        Assert.False(await waiting.WaitAsync(Patience));
     }
 
     private async Task CountAsync(int callers)

@@ -155,15 +155,16 @@ public sealed class EvictionTests
         }
     });
 
-    [Fact]
-    public Task A_transaction_that_is_settled_after_its_answer_is_counted_and_makes_room() => Scenario.RunAsync(3, kv =>
+    [Theory]
+    [InlineData(null)]
+    [InlineData("once")]
+    public Task A_transaction_that_is_settled_after_its_answer_is_counted_and_makes_room(string? id) => Scenario.RunAsync(3, kv =>
     {
         kv.MakeBucket("b", Evicting("linearizable"));
         for (var i = 0; Usage(kv).Bytes < Quota - 1_500; i++) kv.Write(0, Put($"k{i}", Hour));
-        foreach (var node in Enumerable.Range(0, 3))
-            kv.LinksAround(other => other == node).ForEach(static link => link.ExtraDelay = TimeSpan.FromMilliseconds(40));
+        foreach (var node in kv.Nodes) node.Disk.Slowness = TimeSpan.FromMilliseconds(40);
         var put = new TransactionOperation(TransactionAction.Put, ("b", "x")) { Value = [.. new byte[1_200]], Ttl = 2 * Hour };
-        var request = new TransactionRequest([put, put with { Key = ("b", "y") }]);
+        var request = new TransactionRequest([put, put with { Key = ("b", "y") }]) { IdempotencyKey = id };
 
         var grain = kv.Nodes[0].Service<IGrainFactory>().GetGrain<ITransactionGrain>(0);
         Assert.Null(kv.At(0, _ => grain.TransactAsync(request, default)).Error);

@@ -19,18 +19,18 @@ public sealed class FeedTests
     public Task Watchers_that_begin_at_different_times_share_their_pages_on_a_busy_bucket() => Scenario.RunAsync(3, kv =>
     {
         var (feed, written, isOver) = (new FeedSteps(kv), 0, false);
-        kv.LinksAround(static node => node == 1).ForEach(static link => link.ExtraDelay = TimeSpan.FromMilliseconds(5));
+        kv.LinksAround(static node => node == 1).ForEach(static link => link.ExtraDelay = TimeSpan.FromMilliseconds(20));
         var writing = kv.Nodes[0].Process!.Run(async () =>
         {
-            for (; !isOver; await kv.DelayAsync(TimeSpan.FromMilliseconds(7))) _ = feed.BeginWrites(written++, 1);
+            for (; !isOver; await kv.DelayAsync(TimeSpan.FromMilliseconds(4))) _ = feed.BeginWrites(written++, 1);
         });
         List<(HashSet<string> Keys, int From)> watchers = [Watch()];
         kv.Pass(1);
         var ofOne = kv.CountMessages(() => kv.Pass(1), "Fetch");
 
-        for (; watchers.Count < 12; kv.Pass(TimeSpan.FromMilliseconds(53))) watchers.Add(Watch());
+        for (; watchers.Count < 12; kv.Pass(TimeSpan.FromMilliseconds(29))) watchers.Add(Watch());
         kv.Pass(4);
-        Assert.InRange(kv.CountMessages(() => kv.Pass(1), "Fetch"), 1, 2 * ofOne);
+        Assert.InRange(kv.CountMessages(() => kv.Pass(1), "Fetch"), 1, 1.5 * ofOne);
         isOver = true;
         kv.Run(() => writing);
         kv.Pass(1);
@@ -41,9 +41,11 @@ public sealed class FeedTests
             var (keys, since) = (new HashSet<string>(), feed.Read(new(ChangesRequest.Now), at: 1).Next);
             _ = kv.Nodes[1].Process!.Run(async () =>
             {
-                for (var grain = MirrorWorkload.GrainOf(kv.Nodes[1]); since is not null;)
+                for (var (grain, more) = (MirrorWorkload.GrainOf(kv.Nodes[1]), false); since is not null;)
                 {
-                    (_, var changes, since, _) = await grain.ReadAsync("b", new(since, Wait: ChangesRequest.MaxWait), default);
+                    // As the .NET client does.
+                    var wait = more ? TimeSpan.Zero : ChangesRequest.MaxWait;
+                    (_, var changes, since, more) = await grain.ReadAsync("b", new(since, Wait: wait), default);
                     keys.UnionWith(changes.Select(static change => change.Key));
                 }
             });

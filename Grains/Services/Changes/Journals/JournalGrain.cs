@@ -46,7 +46,7 @@ internal sealed class JournalGrain(
         if (!isPoll && journals.Find(bucket) is null)
             await buckets.ReadAsync(bucket, peers.Time.GetUtcNow() + peers.Options.ReplicaTimeout);
         if (journals.Find(bucket) is not { } journal) return new(JournalStatus.Off);
-        var isSettled = !request.SettlesIntents || await intents.SettleAsync(bucket) != Settling.Failed;
+        var settling = request.SettlesIntents ? await intents.SettleAsync(bucket) : Settling.Needless;
         var acknowledged = journal.LastEnded;
         if (journal.HighWatermark < 0) _ = store.FlushAsync();
         await WaitAsync(journal, acknowledged - 1, peers.Options.ReplicaTimeout * 0.8);
@@ -66,9 +66,9 @@ internal sealed class JournalGrain(
         var (from, isGap) = journal.Head.Resolve(after, end);
         // The reader has not met this node, so it cannot know of the journal that was lost.
         isGap |= after.Run == 0 && completeness.LostDisk == true && after.Number < journal.Head.Runs[0].After;
-        var reply = await ScanAsync(journal, request, from, end, isGap);
+        var reply = await ScanAsync(journal, request, from, end, isGap) with { MetIntents = settling == Settling.Done };
         if (journal.IsClosed) return new(JournalStatus.Off);
-        if (!isSettled) return reply with { IsEnd = false };
+        if (settling == Settling.Failed) return reply with { IsEnd = false };
         return end >= acknowledged ? reply : reply.UpTo > from ? reply with { IsEnd = false } : new(JournalStatus.Unavailable);
     }
 
