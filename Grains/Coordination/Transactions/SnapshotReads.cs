@@ -51,7 +51,8 @@ internal sealed class SnapshotReads(Peers peers, ConsensusCalls links, LearnerRe
         DataTarget[] targets, ImmutableArray<KeySteps> keys, long maxBytes, SnapshotWriter? writer = null)
     {
         var began = peers.Time.GetTimestamp();
-        if (await BeginAsync(targets, writer?.LastTerm is null ? null : writer.Locked, maxBytes + SpareBytes) is not { } snapshot) return null;
+        var locked = writer?.LastTerm is null ? null : writer.Locked;
+        if (await BeginAsync(targets, locked, maxBytes + SpareBytes) is not { } snapshot) return null;
         var others = snapshot.Nodes.FindAll(node => node != snapshot.Own);
         foreach (var (node, votes) in others.Zip(await AskAsync(others, node => node.Call(snapshot.ShareOfRoom, others.Count == 1))))
             if (!node.Take(votes)) return null;
