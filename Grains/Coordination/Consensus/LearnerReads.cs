@@ -10,7 +10,6 @@
 
 using System.Collections.Concurrent;
 using OrleansKv.Coordination.Quorums;
-using OrleansKv.Coordination.Transactions;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Topology.Membership;
 using OrleansKv.Topology.Ring;

@@ -1,4 +1,4 @@
-using OrleansKv.Coordination.Transactions;
+using OrleansKv.Coordination.Consensus;
 using OrleansKv.Primitives.Consensus;
 using OrleansKv.Primitives.Versioning;
 

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using OrleansKv.Admission.Memory;
 using OrleansKv.Transactions;
 
-namespace OrleansKv.Coordination.Transactions;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>
 /// The transactions that this node has answered as committed, until their keys are settled. Its reads take their staged writes, so a client
