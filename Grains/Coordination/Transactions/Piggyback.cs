@@ -34,7 +34,7 @@ internal sealed class Piggyback(TimeProvider time)
             _release = release = new();
         }
 
-        _ = GiveUpAsync(release, TimeSpan.FromMilliseconds(Math.Clamp(Math.Ceiling(round.TotalMilliseconds), 1, MaxWaitMilliseconds)));
+        _ = GiveUpAsync(release, Waits.Whole(TimeSpan.FromMilliseconds(Math.Clamp(round.TotalMilliseconds, 1, MaxWaitMilliseconds))));
         return release.Task;
     }
 

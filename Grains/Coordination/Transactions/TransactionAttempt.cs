@@ -109,8 +109,9 @@ internal sealed partial class TransactionAttempt(TransactionRun run, Transaction
 
         void AnswerEarly()
         {
+            if (answer.Task.IsCompleted) return;
             var bytes = run.Plan.Keys.Sum(static key => key.Bytes() + NodeLink.BytesPerMessage);
-            if (answer.Task.IsCompleted || !run.OwnCommits.TryAdd(id, bytes)) return;
+            if (!run.OwnCommits.TryAdd(id, bytes)) return;
             _answeredAfter = _time.GetElapsedTime(_began);
             answer.SetResult(result);
         }
