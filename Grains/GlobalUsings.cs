@@ -5,6 +5,7 @@ global using OrleansKv.Consensus;
 global using OrleansKv.Coordination;
 global using OrleansKv.DataTypes;
 global using OrleansKv.Membership;
+global using OrleansKv.Partitions;
 global using OrleansKv.Primitives;
 global using OrleansKv.Primitives.Catalog;
 global using OrleansKv.Primitives.Consensus;

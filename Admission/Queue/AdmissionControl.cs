@@ -56,6 +56,8 @@ internal sealed class AdmissionControl(AdmissionBounds bounds, TimeProvider time
 
     public AdmissionBounds Bounds => bounds;
 
+    public HotPartitions Partitions { get; } = new(time);
+
     public SlowRequests Slow { get; } = new(time);
 
     /// <summary>The cost that may run at once.</summary>

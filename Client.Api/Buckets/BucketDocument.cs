@@ -34,6 +34,10 @@ internal sealed record BucketDocument(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Evict { get; init; }
 
+    /// <summary>The separator that ends a key's partition. Left out if it has none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? PartitionBy { get; init; }
+
     /// <summary>The n that it is rising to. Left out unless it is.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? RaisingTo { get; init; }
@@ -49,6 +53,7 @@ internal sealed record BucketDocument(
             Changes = properties.Changes,
             Quota = properties.QuotaBytes,
             Evict = properties.Evicts,
+            PartitionBy = properties.PartitionBy,
             RaisingTo = properties.RaisingTo,
         };
 }

@@ -74,8 +74,11 @@ internal static class BucketReader
             "evict" when field.Value.ValueKind == JsonValueKind.True || text == "true" => read with { Evicts = true },
             "evict" when field.Value.ValueKind == JsonValueKind.False || text == "false" => read with { Evicts = false },
             "evict" => throw new BadInputException("evict must be true or false."),
+            "partitionby" when field.Value.ValueKind == JsonValueKind.Null => read with { PartitionBy = null },
+            "partitionby" when JsonInput.TextOf(field.Value) is { } separator => read with { PartitionBy = separator },
+            "partitionby" => throw new BadInputException("partitionBy must be null, or a separator such as \"/\"."),
             _ => throw new BadInputException(
-                $"The field '{field.Name}' is not known; known are: n, r, w, conflict, type, consistency, ttl, changes, quota, evict."),
+                $"The field '{field.Name}' is not known; known are: {string.Join(", ", BucketChange.NamesOf(BucketFields.All))}."),
         };
     }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using OrleansKv.Changes;
+using OrleansKv.Client.Api.Listing;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Coordination;
 using OrleansKv.Listing;
@@ -35,18 +36,10 @@ internal static class ChangesQuery
         "prefix" => request with { Prefix = value },
         "limit" when WholeOf(value) is >= 1 and <= ListLimits.MaxPage and var limit => request with { Limit = limit },
         "limit" => throw new BadInputException($"limit is '{value}'; it must be a whole number from 1 to {ListLimits.MaxPage}."),
-        "wait" when WaitOf(value) is { } wait && wait <= ChangesRequest.MaxWait => request with { Wait = wait },
-        "wait" => throw new BadInputException(
-            $"wait is '{value}'; it must be 0 to {ChangesRequest.MaxWait.TotalSeconds} seconds, such as 5, 5s or 500ms."),
+        "wait" => request with { Wait = KeyWait.Read(value) },
         _ when value is "true" or "page" or "false" => request with { WithValues = value != "false" },
         _ => throw new BadInputException($"values is '{value}'; it must be true or false."),
     };
-
-    private static TimeSpan? WaitOf(string text) =>
-        WholeOf(text) is { } seconds ? TimeSpan.FromSeconds(seconds)
-        : text is "0ms" or "0s" or "0m" ? TimeSpan.Zero
-        : TtlText.TryParse(text, out var wait) ? wait
-        : null;
 
     private static int? WholeOf(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;

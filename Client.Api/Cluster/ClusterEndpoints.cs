@@ -7,6 +7,7 @@ using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
+using OrleansKv.Partitions;
 using OrleansKv.Redis;
 using OrleansKv.Replication;
 using OrleansKv.Ring;
@@ -75,6 +76,10 @@ internal sealed class ClusterGrains(IGrainFactory grains, Lanes lanes)
     /// <summary>Takes what a backup has.</summary>
     /// <exception cref="ClusterUnavailableException">No silo of the cluster hosts it yet.</exception>
     public IRestoreGrain Restore => At<IRestoreGrain>(lanes.Next());
+
+    /// <summary>Appends and trims.</summary>
+    /// <exception cref="ClusterUnavailableException">No silo of the cluster hosts it yet.</exception>
+    public IPartitionGrain Partitions => At<IPartitionGrain>(lanes.Next());
 
     /// <summary>Starts deletions of many keys.</summary>
     /// <exception cref="ClusterUnavailableException">No silo of the cluster hosts it yet.</exception>

@@ -12,6 +12,7 @@ using OrleansKv.Client.Api.Metrics;
 using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.OpenApi;
 using OrleansKv.Client.Api.Page;
+using OrleansKv.Client.Api.Partitions;
 using OrleansKv.Client.Api.Plans;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Repair;
@@ -169,6 +170,7 @@ public static class KvApiEndpointRouteBuilderExtensions
         var objects = services.GetRequiredService<ObjectEndpoints>();
         var buckets = services.GetRequiredService<BucketEndpoints>();
         var deletions = services.GetRequiredService<DeletionEndpoints>();
+        var partitions = services.GetRequiredService<PartitionEndpoints>();
         var lists = services.GetRequiredService<ListEndpoints>();
         var cluster = services.GetRequiredService<ClusterEndpoints>();
         Map(AccessNeed.Read, "/v1/buckets/{bucket}/keys/{key}", Get, objects.GetAsync, RawRoute.Object);
@@ -179,6 +181,9 @@ public static class KvApiEndpointRouteBuilderExtensions
         Map(AccessNeed.Key, "/v1/buckets", Get, lists.GetBucketsAsync, RawRoute.Buckets);
         Map(AccessNeed.List, "/v1/buckets/{bucket}/keys", Get, lists.GetKeysAsync, RawRoute.Keys);
         Map(AccessNeed.Write, "/v1/buckets/{bucket}/keys", Post, services.GetRequiredService<BulkEndpoint>().PostAsync, RawRoute.Keys);
+        Map(AccessNeed.Write, PartitionEndpoints.Path, Post, partitions.AppendAsync, RawRoute.Partition);
+        Map(AccessNeed.Write, PartitionEndpoints.BatchPath, Post, partitions.AppendAsync, RawRoute.PartitionBatch);
+        Map(AccessNeed.Delete, PartitionEndpoints.Path, Delete, partitions.TrimAsync, RawRoute.Partition);
         Map(AccessNeed.Bucket, "/v1/buckets/{bucket}", Get, buckets.GetAsync, RawRoute.Bucket);
         Map(AccessNeed.AdministerBucket, "/v1/buckets/{bucket}", Put, buckets.ChangeAsync, RawRoute.Bucket);
         Map(AccessNeed.AdministerBucket, "/v1/buckets/{bucket}", [HttpMethods.Patch], buckets.ChangeAsync, RawRoute.Bucket);

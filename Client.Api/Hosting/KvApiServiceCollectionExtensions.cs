@@ -20,6 +20,7 @@ using OrleansKv.Client.Api.Listing;
 using OrleansKv.Client.Api.Metrics;
 using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.OpenApi;
+using OrleansKv.Client.Api.Partitions;
 using OrleansKv.Client.Api.Plans;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Repair;
@@ -100,7 +101,7 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton<KeyStream>();
         services.AddSingleton<ChangeReader>().TryAddSingleton<SharedPages>();
         services.AddSingleton<ChangesEndpoint>();
-        services.AddSingleton<ListEndpoints>();
+        services.AddSingleton<ListEndpoints>().AddSingleton<KeyWait>().AddSingleton<PartitionEndpoints>();
         services.AddSingleton<ClusterEndpoints>();
         services.AddSingleton<DrainEndpoints>().AddSingleton<TrafficEndpoints>();
         services.AddSingleton<RepairEndpoints>().AddSingleton<ScrubEndpoints>();

@@ -43,7 +43,7 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
     /// <summary>Writes the status and the lines, or a problem.</summary>
     public async Task WriteAsync(HttpContext context, string bucket, ListQuery query)
     {
-        var request = new KeyListRequest(bucket, query.Prefix);
+        var request = query.RequestFor(bucket);
         var page = await GetAsync(request, query, context.RequestAborted);
         context.Response.Headers.Vary = "Accept";
         if (page.Error is not null)
@@ -76,7 +76,7 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
     /// <summary>Writes one page as a JSON document. Its entries have the form of a stream's lines.</summary>
     public async Task WritePageAsync(HttpContext context, string bucket, ListQuery query)
     {
-        var page = await GetAsync(new KeyListRequest(bucket, query.Prefix, query.After, query.Limit), query, context.RequestAborted);
+        var page = await GetAsync(query.RequestFor(bucket), query, context.RequestAborted);
         context.Response.Headers.Vary = "Accept";
         if (page.Error is not null)
         {

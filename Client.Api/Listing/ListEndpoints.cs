@@ -14,7 +14,7 @@ using OrleansKv.Usage;
 namespace OrleansKv.Client.Api.Listing;
 
 /// <summary>Lists buckets and keys: a page at a time, or all keys as a stream.</summary>
-internal sealed class ListEndpoints(ICoordinators coordinators, KeyStream stream, ProblemWriter problems)
+internal sealed class ListEndpoints(ICoordinators coordinators, KeyStream stream, KeyWait waits, ProblemWriter problems)
 {
     public async Task GetBucketsAsync(HttpContext context)
     {
@@ -34,9 +34,12 @@ internal sealed class ListEndpoints(ICoordinators coordinators, KeyStream stream
         var isStream = Negotiation.Prefers(context.Request.Headers.Accept, KeyStream.MediaType);
         var bucket = RawPath.Of(context).GetBucket();
         var query = ListQuery.Parse(context.Request.QueryString.Value, isStream ? ListQuery.OfStream : ListQuery.OfKeys);
+        if (isStream && query.IsValuePage) throw new BadInputException("values=page is for pages. A stream takes values=true.");
+        if (!isStream && query is { WithValues: true, IsValuePage: false })
+            throw new BadInputException($"values=true needs 'Accept: {KeyStream.MediaType}'. For a page with values, use values=page.");
+        if (query.Wait is { } wait && !await waits.WaitAsync(context, query.RequestFor(bucket), wait)) return;
         if (query.IsValuePage)
         {
-            if (isStream) throw new BadInputException("values=page is for pages. A stream takes values=true.");
             await stream.WritePageAsync(context, bucket, query);
             return;
         }
@@ -45,10 +48,8 @@ internal sealed class ListEndpoints(ICoordinators coordinators, KeyStream stream
             await stream.WriteAsync(context, bucket, query);
             return;
         }
-        if (query.WithValues == true)
-            throw new BadInputException($"values=true needs 'Accept: {KeyStream.MediaType}'. For a page with values, use values=page.");
 
-        var request = new KeyListRequest(bucket, query.Prefix, query.After, query.Limit);
+        var request = query.RequestFor(bucket);
         var page = await coordinators.AskAsync((IListingGrain lists, CancellationToken token) => lists.ListKeysAsync(request, token),
             context.RequestAborted);
         context.Response.Headers.Vary = "Accept";
@@ -72,16 +73,27 @@ internal readonly record struct ListQuery(string? Prefix, string? After, int? Li
     public static readonly string[] OfBuckets = ["after", "limit", "usage"];
 
     /// <summary>What a page of a bucket's keys may be asked with.</summary>
-    public static readonly string[] OfKeys = ["prefix", "after", "limit", "values"];
+    public static readonly string[] OfKeys = ["prefix", "after", "limit", "values", "from", "to", "reverse", "wait"];
 
     /// <summary>What a stream of all keys may be asked with.</summary>
-    public static readonly string[] OfStream = ["prefix", "values"];
+    public static readonly string[] OfStream = ["prefix", "values", "from", "to", "reverse"];
 
     /// <summary>Whether one page with values is wanted.</summary>
     public bool IsValuePage { get; private init; }
 
     /// <summary>Whether the keys and bytes of each bucket are wanted.</summary>
     public bool WithUsage { get; private init; }
+
+    /// <summary>How long an empty page of a partition waits for a key; null if it does not say.</summary>
+    public TimeSpan? Wait { get; private init; }
+
+    private string? From { get; init; }
+
+    private string? To { get; init; }
+
+    private bool Reverse { get; init; }
+
+    public KeyListRequest RequestFor(string bucket) => new(bucket, Prefix, After, Limit) { From = From, To = To, Reverse = Reverse };
 
     public static ListQuery Parse(string? text, string[] known)
     {
@@ -95,6 +107,11 @@ internal readonly record struct ListQuery(string? Prefix, string? After, int? Li
     {
         "prefix" => this with { Prefix = value },
         "after" => this with { After = value },
+        "from" => this with { From = value },
+        "to" => this with { To = value },
+        "reverse" when value is "true" or "false" => this with { Reverse = value == "true" },
+        "reverse" => throw new BadInputException($"reverse is '{value}'; it must be true or false."),
+        "wait" => this with { Wait = KeyWait.Read(value) },
         // How many are too many, the coordinator decides.
         "limit" when int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var limit) => this with { Limit = limit },
         "limit" => throw new BadInputException($"limit is '{value}'; it must be a whole number."),

@@ -66,7 +66,8 @@ internal readonly record struct ObjectQuery(
     public static TimeSpan? TtlOf(string text) =>
         text == NoTtl ? TimeSpan.Zero : text == KeptTtl.Text ? KeptTtl.Value : TtlText.TryParse(text, out var ttl) ? ttl : null;
 
-    private ObjectQuery With(ReadOnlySpan<char> name, string value) => name switch
+    /// <summary>With one more parameter, which must be one of a query of this kind.</summary>
+    public ObjectQuery With(ReadOnlySpan<char> name, string value) => name switch
     {
         "r" or "w" when QuorumSize.TryParse(value, out var quorum) => this with { Quorum = quorum },
         "r" or "w" => throw new BadInputException($"{name} is '{value}'; it must be one, quorum, local-quorum, all or a whole number."),

@@ -33,10 +33,12 @@ internal static class DeletionPaths
             ("id", Text("Identifies the deletion.")),
             ("scope", scope),
             ("prefix", Nullable(Text("What the keys begin with."))),
+            ("to", Text("For a trim of a partition: the first key that stays.")),
             ("cutoff", Text("What was written up to this time is deleted.", "date-time")),
             ("state", Choice("waiting: only nodes that do not answer have yet to remove their copies.", "running", "waiting", "done")),
             ("percent", Whole("How far the nodes that answer are.")),
             ("pendingNodes", Array(Text("A node that has yet to remove its copies."))));
+        deletion.Required!.Remove("to");
         var list = Object(("deletions", Array(Reference("Deletion", document))));
         return [("NewDeletion", request), ("Deletion", deletion), ("Deletions", list)];
     }

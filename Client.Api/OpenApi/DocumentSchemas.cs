@@ -44,6 +44,7 @@ internal static class DocumentSchemas
         .. TransactionPaths.Schemas(),
         .. ImportPaths.Schemas(),
         .. DeletionPaths.Schemas(document),
+        .. PartitionPaths.Schemas(document),
         .. NodeSchemas.All(document),
         .. RepairSchemas.All(document),
         .. PlanSchemas.All(document),
@@ -169,6 +170,7 @@ internal static class DocumentSchemas
                 "eventual", "strong", "linearizable")),
             ("changes", Truth("Whether the bucket has a change feed. Left out of answers if false.")),
             ("evict", Truth("Whether the keys that expire soonest make room at the quota. Left out of answers if false.")),
+            ("partitionBy", Nullable(Text("The separator that ends a key's partition: 1 to 8 ASCII characters. Left out if none."))),
             ("raisingTo", Whole("In answers: the n that the bucket is rising to, while it is. A PUT ignores it.")),
             ("reset", Array(Text("In the answer to a change: a property that it changed without naming it. A PUT ignores it."))),
             ("quota", new OpenApiSchema
@@ -177,7 +179,7 @@ internal static class DocumentSchemas
                 Description = "The bytes from which writes are refused with 507. A request may give a size such as 10GB. Left out if none.",
             }),
             ("ttl", Nullable(Ttl("How long a value lives whose put does not say; null: for ever.", pattern: "^[0-9]{1,9}(ms|s|m|h|d)$"))));
-        schema.Required!.ExceptWith(["type", "changes", "quota", "evict", "raisingTo", "reset"]);
+        schema.Required!.ExceptWith(["type", "changes", "quota", "evict", "partitionBy", "raisingTo", "reset"]);
         if (!required)
             schema.Required = null;
         schema.AdditionalPropertiesAllowed = false;

@@ -13,6 +13,7 @@ internal static class ResourcePaths
     [
         ("/v1/buckets/{bucket}/changes", ChangePaths.Item(operations)),
         ("/v1/buckets/{bucket}/deletions", DeletionPaths.Item(operations, options)),
+        .. PartitionPaths.All(operations, options),
         ("/v1/buckets/{bucket}", BucketPaths.Item(operations, options)),
         ("/v1/cluster", Get(operations, "getCluster", "The cluster as the answering node sees it.", "Cluster")),
         ("/v1/cluster/nodes", Get(operations, "getNodes", "The nodes, and what each of them says.", "Nodes")),
@@ -109,6 +110,7 @@ internal static class ListPaths
             [
                 ObjectPaths.Bucket(),
                 OperationBuilder.InQuery("prefix", DocumentSchemas.Text("What the keys begin with.")),
+                .. PartitionPaths.ListParameters(),
                 After(),
                 Limit(),
                 OperationBuilder.InQuery("values", DocumentSchemas.Choice(

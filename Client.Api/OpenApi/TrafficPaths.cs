@@ -36,13 +36,13 @@ internal static class TrafficPaths
             ("p99Ms", Nullable(Number("The same for the 99th percentile."))),
             ("waiting", Whole("Requests that are in the queue now.")),
             ("refusedPerSecond", Number("Requests that were refused for overload or by a rate limit.")))),
-        ("Top", Object(
+        ("Top", WithPartitions(Object(
             ("summary", Text("One sentence that names the cause of waiting, or else the largest load.")),
             ("buckets", Array(Reference("TopRow", document))),
             ("clients", Array(Reference("TopRow", document))),
             ("nodes", Array(Reference("TopRow", document))),
             ("slow", Array(Slow())),
-            ("unanswered", Array(Text("A node that is missing in the figures."))))),
+            ("unanswered", Array(Text("A node that is missing in the figures.")))))),
         ("Audit", Object(
             ("entries", Array(Object(
                 ("id", Whole("A random number.")),
@@ -54,6 +54,15 @@ internal static class TrafficPaths
                 ("confirmed", Truth("False if the call failed, and may have taken effect all the same."))))),
             ("unanswered", Array(Text("A node whose copy could not be read."))))),
     ];
+
+    private static OpenApiSchema WithPartitions(OpenApiSchema top)
+    {
+        top.Properties!["partitions"] = Array(Object(
+            ("bucket", Text("The bucket of a partition with many requests.")),
+            ("partition", Nullable(Text("Its name; null without the right to list the bucket."))),
+            ("requestsPerSecond", Number("Its requests, at least."))));
+        return top;
+    }
 
     private static OpenApiSchema Slow() => Object(
         ("id", Whole("Its number at its node.")),

@@ -61,6 +61,12 @@ internal enum RawRoute
 
     /// <summary><c>/v1/buckets/{bucket}/changes</c>.</summary>
     Changes,
+
+    /// <summary><c>/v1/buckets/{bucket}/partitions/{partition}</c>.</summary>
+    Partition,
+
+    /// <summary><c>/v1/buckets/{bucket}/partitions/{partition}/batch</c>.</summary>
+    PartitionBatch,
 }
 
 /// <summary>Marks an endpoint that is chosen by the raw request target, see <see cref="RawEndpoints"/>.</summary>

@@ -16,6 +16,8 @@ internal readonly struct RawPath(RawRoute route, string rawTarget, Range bucketA
     private const string Buckets = "/v1/buckets/";
     private const string Keys = "/keys/";
     private const string Touch = "/touch";
+    private const string Partitions = "/partitions/";
+    private const string Batch = "/batch";
     private const string Locate = "/v1/cluster/locate/";
 
     public RawRoute Route => route;
@@ -54,17 +56,18 @@ internal readonly struct RawPath(RawRoute route, string rawTarget, Range bucketA
             return end == start ? default : new RawPath(RawRoute.Bucket, target, start..end, end..end);
         var slash = start + length;
         var rest = target.AsSpan(slash, end - slash);
-        if (rest.StartsWith(Keys, StringComparison.Ordinal))
-        {
-            var key = slash + Keys.Length;
-            return rest[Keys.Length..].EndsWith(Touch, StringComparison.Ordinal)
-                ? new RawPath(RawRoute.Touch, target, start..slash, key..(end - Touch.Length))
-                : new RawPath(RawRoute.Object, target, start..slash, key..end);
-        }
+        if (rest.StartsWith(Keys, StringComparison.Ordinal)) return Named(Keys, RawRoute.Object, Touch, RawRoute.Touch);
+        if (rest.StartsWith(Partitions, StringComparison.Ordinal))
+            return Named(Partitions, RawRoute.Partition, Batch, RawRoute.PartitionBatch);
         if (rest is "/changes") return new RawPath(RawRoute.Changes, target, start..slash, end..end);
         if (rest is "/usage") return new RawPath(RawRoute.Usage, target, start..slash, end..end);
         if (rest is "/deletions") return new RawPath(RawRoute.Deletions, target, start..slash, end..end);
         return rest.SequenceEqual(Keys.AsSpan()[..^1]) ? new RawPath(RawRoute.Keys, target, start..slash, end..end) : default;
+
+        RawPath Named(string folder, RawRoute plain, string action, RawRoute withAction) =>
+            slash + folder.Length is var name && target.AsSpan(name, end - name).EndsWith(action, StringComparison.Ordinal)
+                ? new RawPath(withAction, target, start..slash, name..(end - action.Length))
+                : new RawPath(plain, target, start..slash, name..end);
     }
 
     private static RawPath ParseLocate(string target, int start, int end)
@@ -102,14 +105,15 @@ internal readonly struct RawPath(RawRoute route, string rawTarget, Range bucketA
         key = default;
         if (!TryGetBucket(out var bucket, out problem))
             return false;
+        var isPartition = route is RawRoute.Partition or RawRoute.PartitionBatch;
         if (!PercentEncoding.TryDecode(rawTarget.AsSpan()[keyAt], out var text, out problem))
         {
-            problem = $"The key {problem}.";
+            problem = $"The {(isPartition ? "partition" : "key")} {problem}.";
             return false;
         }
         if (text.Length == 0)
         {
-            problem = "The key is empty; it must have 1 to 1,024 bytes.";
+            problem = isPartition ? "The partition is empty." : "The key is empty; it must have 1 to 1,024 bytes.";
             return false;
         }
         key = new ObjectKey(bucket, text);

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Partitions;
 using OrleansKv.Primitives.Crdts;
 using OrleansKv.Primitives.Versioning;
 using OrleansKv.Services.Backup;
@@ -107,6 +108,8 @@ internal sealed class BucketComparison(RestoreSelection selection, BucketPropert
         var shown = (
             from record in records
             where record.Key.Bucket == StoredAs && selection.Takes(record.Key) && record.Set.IsRegister() == isLinearizable
+            // A head stays as it is, so that no number is used twice.
+            where !PartitionNames.IsHead(record.Key.Key)
             let contents = IsCounter(record.Key.Key) ? default
                 : bucket.Type is null ? ShownContents.OfKey(record.Set, bucket.Conflict, now)
                 : ShownContents.OfCell(record.Set, now)

@@ -141,5 +141,9 @@ internal sealed record HistoryReply([property: Id(0)] HistoryStatus Status, [pro
     [Id(7)]
     public BackupSource? Source { get; init; }
 
+    /// <summary>After a read: the separator of each partitioned bucket among the keys, which decides their ranges.</summary>
+    [Id(8), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Dictionary<string, string>? Separators { get; init; }
+
     public static HistoryReply Of(RequestError error) => new(HistoryStatus.Void) { Error = error };
 }

@@ -70,7 +70,7 @@ internal static class FeatureLevel
     /// <summary>The catalog, mint locks and packed transfers.</summary>
     public const int Catalog = 2;
 
-    /// <summary>Peer authentication, configured keys that follow the members' settings, and the right to monitor.</summary>
+    /// <summary>Peer authentication, configured keys that follow the members' settings, the right to monitor, and partitions.</summary>
     public const int PeerProof = 3;
 
     /// <summary>The highest level of this release.</summary>

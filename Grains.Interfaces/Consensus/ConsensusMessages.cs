@@ -27,6 +27,9 @@ internal enum ConsensusStep
 
     /// <summary>For a quorum read: return the key's record if it is known to be a vote. Sent only from feature level 3 on.</summary>
     Learn,
+
+    /// <summary>The rest of phase 1, for an interval of a partition: return the names and digests, and the bucket's checksum.</summary>
+    Page,
 }
 
 /// <summary>A step for a key of a bucket with N replicas, by one version of its range.</summary>
@@ -193,6 +196,25 @@ internal enum RegisterAction
 
     /// <summary>Answers "done" if the key has an intent of the transaction whose number is the amount, and else "missing".</summary>
     FindIntent,
+
+    /// <summary>Reads keys of the partition whose head the operation names.</summary>
+    Page,
+
+    /// <summary>Gives values the next numbers. This and the next four change a head.</summary>
+    Append,
+    Trim,
+
+    /// <summary>Notes that the first key of the interval may get a value again after a trim.</summary>
+    Reopen,
+
+    /// <summary>Removes the entries that are stored under their own keys.</summary>
+    Release,
+
+    /// <summary>Forgets the trim whose revision is the amount.</summary>
+    EndTrim,
+
+    /// <summary>Stores an entry under its own key, unless that has happened. The record's ballot is the entry's revision.</summary>
+    StoreEntry,
 }
 
 /// <summary>A change function of CASPaxos, as data.</summary>
@@ -258,21 +280,24 @@ internal sealed record RegisterOperation([property: Id(0)] RegisterAction Action
     [Id(15)]
     public bool WaitsBriefly { get; init; }
 
+    [Id(16)]
+    public PartitionPart? Partition { get; init; }
+
     /// <summary>Whether it may give the key a new value. A settle does not count, since its prepare did.</summary>
     public bool Writes() => Action switch
     {
         RegisterAction.Read or RegisterAction.Peek or RegisterAction.Settle or RegisterAction.FindIntent => false,
-        RegisterAction.Check or RegisterAction.AtLeast or RegisterAction.AtMost => false,
+        RegisterAction.Check or RegisterAction.AtLeast or RegisterAction.AtMost or RegisterAction.Page => false,
         RegisterAction.Prepare => Part!.Steps.Any(static step => step.Writes()),
         _ => true,
     };
 
     /// <summary>Whether it may change the register in a way that is not decided yet.</summary>
-    public bool TakesBallot() =>
-        Action is not (RegisterAction.Read or RegisterAction.Peek or RegisterAction.Settle or RegisterAction.FindIntent);
+    public bool TakesBallot() => Action is not
+        (RegisterAction.Read or RegisterAction.Peek or RegisterAction.Settle or RegisterAction.FindIntent or RegisterAction.Page);
 
     public long Bytes() => (Restored?.Bytes() ?? Content?.Value.Length ?? Commands?.Bytes() ?? Part?.Bytes() ?? Table?.Manifest.Length ?? 0)
-        + (Doubts?.Sum(static doubt => doubt.Bytes()) ?? 0);
+        + (Partition?.Bytes() ?? 0) + (Doubts?.Sum(static doubt => doubt.Bytes()) ?? 0);
 }
 
 /// <summary>The numbers are stored.</summary>
@@ -311,6 +336,9 @@ internal enum AnswerKind
 
     /// <summary>The operation did not run, because it depends on a value that all replicas have lost to damage.</summary>
     Lost,
+
+    /// <summary>A trim did not run, because the partition has too many that are not swept yet.</summary>
+    TooManyTrims,
 }
 
 /// <summary>
@@ -333,5 +361,9 @@ internal sealed record RegisterAnswer(
     [Id(7)]
     public TransactionId? Holder { get; init; }
 
-    public long Bytes() => Content?.Value.Length ?? Replies?.Bytes() ?? Steps?.Aggregate(0L, static (sum, step) => sum + step.Bytes()) ?? 0;
+    [Id(8)]
+    public RowPage? Page { get; init; }
+
+    public long Bytes() =>
+        Content?.Value.Length ?? Replies?.Bytes() ?? Page?.Bytes() ?? Steps?.Aggregate(0L, static (sum, step) => sum + step.Bytes()) ?? 0;
 }

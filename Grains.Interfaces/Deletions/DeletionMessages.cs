@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using OrleansKv.Access;
 
 namespace OrleansKv.Deletions;
@@ -9,6 +10,10 @@ internal interface IDeletionGrain : IGrainWithIntegerKey
     /// <summary>Returns once a majority of the nodes has stored the deletion. A repeat also deletes what was written in between.</summary>
     [Alias("Start"), AllowClients(AccessNeed.AdministerAndDelete)]
     ValueTask<DeletionsResult> StartAsync(string bucket, DeletionScope scope, string? prefix);
+
+    /// <summary>The same for a partition, or for its keys below one.</summary>
+    [Alias("Trim"), AllowClients(AccessNeed.AdministerAndDelete)]
+    ValueTask<DeletionsResult> TrimAsync(string bucket, string partition, string? to);
 
     /// <summary>The deletions of a bucket that the cluster remembers, the oldest first.</summary>
     [Alias("List"), AllowClients(AccessNeed.AdministerBucket)]
@@ -68,6 +73,14 @@ internal sealed record Deletion(
     [Id(6)]
     public long AdoptedAt { get; init; }
 
+    /// <summary>With the prefix of a partition: its name, which is a key of the partition too.</summary>
+    [Id(7), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Partition { get; init; }
+
+    /// <summary>The first key of that partition that stays; null if none does.</summary>
+    [Id(8), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? To { get; init; }
+
     /// <summary>Deletions are forgotten in this order. One from another cluster may come long after its cutoff.</summary>
     public long KnownSince() => Math.Max(Cutoff, AdoptedAt);
 }
@@ -93,7 +106,12 @@ internal sealed record DeletionStatus(
     [property: Id(3)] DateTimeOffset Cutoff,
     [property: Id(4)] DeletionState State,
     [property: Id(5)] int Percent,
-    [property: Id(6)] ImmutableArray<string> PendingNodes);
+    [property: Id(6)] ImmutableArray<string> PendingNodes)
+{
+    /// <inheritdoc cref="Deletion.To"/>
+    [Id(7), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? To { get; init; }
+}
 
 [GenerateSerializer, Immutable, Alias("kv.DeletionsResult")]
 internal sealed record DeletionsResult([property: Id(0)] RequestError? Error, [property: Id(1)] ImmutableArray<DeletionStatus> Deletions);

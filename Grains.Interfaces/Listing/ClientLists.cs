@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using OrleansKv.Access;
 using OrleansKv.Deletions;
+using OrleansKv.Partitions;
 
 namespace OrleansKv.Listing;
 
@@ -34,7 +35,20 @@ public sealed record KeyListRequest(
     [property: Id(0)] string Bucket,
     [property: Id(1)] string? Prefix = null,
     [property: Id(2)] string? After = null,
-    [property: Id(3)] int? Limit = null);
+    [property: Id(3)] int? Limit = null)
+{
+    /// <summary>The lowest key of the listing. This and the next two need a prefix within one partition.</summary>
+    [Id(4)]
+    public string? From { get; init; }
+
+    /// <summary>The listing has only keys below this one.</summary>
+    [Id(5)]
+    public string? To { get; init; }
+
+    /// <summary>Whether the highest key comes first.</summary>
+    [Id(6)]
+    public bool Reverse { get; init; }
+}
 
 /// <summary>A page of a list of names. It may have fewer than were asked for, also none, and not be the last.</summary>
 /// <param name="Error">Why there is no page; null when there is one.</param>
@@ -66,6 +80,18 @@ public sealed record ListedKey(
 {
     /// <summary>How many bytes the values have.</summary>
     public long ValueBytes() => Versions.Sum(static version => (long)version.Value.Length);
+}
+
+/// <summary>The listings that involve all nodes. Only a few run at once on a node. A stateless worker, of any key.</summary>
+[Alias("kv.IClusterListingGrain")]
+internal interface IClusterListingGrain : IGrainWithIntegerKey
+{
+    /// <remarks><paramref name="caller"/>: the key whose buckets are listed; null for all.</remarks>
+    [Alias("ListBuckets")]
+    ValueTask<NamePage> ListBucketsAsync(string? after, int? limit, AccessKey? caller, CancellationToken cancellationToken);
+
+    [Alias("ListKeys")]
+    ValueTask<ValuePage> ListKeysAsync(KeyListRequest request, bool withValues, CancellationToken cancellationToken);
 }
 
 /// <summary>A replica's side of listings. Key: as for <see cref="IKeyRangeGrain"/>.</summary>
@@ -144,6 +170,14 @@ internal sealed record HeldNamesRequest(
     /// <summary>Whether the cells are elements of a set, of which only the number is wanted.</summary>
     [Id(8)]
     internal bool IsCount { get; init; }
+
+    /// <summary>Keys of one partition. They replace the prefix and the name to begin after, and come in their own order.</summary>
+    [Id(9)]
+    internal KeyInterval? Keys { get; init; }
+
+    /// <summary>Whether the heads of partitions are wanted too.</summary>
+    [Id(10)]
+    internal bool WithHeads { get; init; }
 }
 
 /// <summary>A replica's answer with the names of keys.</summary>
@@ -177,4 +211,8 @@ internal sealed record HeldNames(
     /// <summary>It had intents of a transaction that may be acknowledged. Only a later page is sure to show those writes.</summary>
     [Id(6)]
     internal bool MetIntents { get; init; }
+
+    /// <summary>The heads that have a trim which is not swept yet; null for none. Only consensus can tell which keys it has taken.</summary>
+    [Id(7)]
+    internal ImmutableArray<string>? TrimmedHeads { get; init; }
 }

@@ -18,7 +18,7 @@ internal sealed class SentTypes : IConverter<ObjectKey, SentObjectKey>, IConvert
 
     public SentBucketProperties ConvertToSurrogate(in BucketProperties value) => new(
         value.N, value.R, value.W, value.Conflict, value.Consistency, value.Ttl, value.Type, value.KeepsConflictUnderKeys, value.IsDropped,
-        value.Changes, value.DeadNodes, value.QuotaBytes, value.Evicts, value.RaisingTo, value.DiscardSiblings);
+        value.Changes, value.DeadNodes, value.QuotaBytes, value.Evicts, value.RaisingTo, value.DiscardSiblings, value.PartitionBy);
 
     public BucketProperties ConvertFromSurrogate(in SentBucketProperties sent) =>
         new(sent.N, sent.R, sent.W, sent.Conflict, sent.Consistency, sent.Ttl)
@@ -32,6 +32,7 @@ internal sealed class SentTypes : IConverter<ObjectKey, SentObjectKey>, IConvert
             Evicts = sent.Evicts,
             RaisingTo = sent.RaisingTo,
             DiscardSiblings = sent.DiscardSiblings,
+            PartitionBy = sent.PartitionBy,
         };
 }
 
@@ -62,4 +63,5 @@ internal readonly record struct SentBucketProperties(
     [property: Id(11)] long? QuotaBytes,
     [property: Id(12)] bool Evicts,
     [property: Id(13)] int? RaisingTo,
-    [property: Id(14)] bool DiscardSiblings);
+    [property: Id(14)] bool DiscardSiblings,
+    [property: Id(15)] string? PartitionBy);

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using OrleansKv.Access;
 
 namespace OrleansKv.Traffic;
@@ -35,7 +36,17 @@ internal readonly record struct FlowNews(
 [GenerateSerializer, Immutable, Alias("kv.TrafficReport")]
 internal sealed record TrafficReport(
     [property: Id(0)] string Node, [property: Id(1)] double Seconds, [property: Id(2)] int Limit, [property: Id(3)] int Running,
-    [property: Id(4)] int Waiting, [property: Id(5)] ImmutableArray<FlowReport> Flows, [property: Id(6)] ImmutableArray<SlowRequest> Slow);
+    [property: Id(4)] int Waiting, [property: Id(5)] ImmutableArray<FlowReport> Flows, [property: Id(6)] ImmutableArray<SlowRequest> Slow)
+{
+    /// <summary>The partitions with most requests; null from an earlier release.</summary>
+    [Id(7)]
+    public ImmutableArray<PartitionRate>? Partitions { get; init; }
+}
+
+/// <summary>The requests for one partition. Its name is null if the caller may not list the bucket.</summary>
+[GenerateSerializer, Immutable, Alias("kv.PartitionRate")]
+internal sealed record PartitionRate(
+    [property: Id(0)] string Bucket, [property: Id(1)] string? Partition, [property: Id(2)] double RequestsPerSecond);
 
 /// <summary>One client's requests to one bucket.</summary>
 /// <param name="Client">The name of its access key, or else its address.</param>
@@ -88,7 +99,12 @@ internal sealed record SlowRequest(
 internal sealed record TopView(
     [property: Id(0)] string Summary, [property: Id(1)] ImmutableArray<TopRow> Buckets, [property: Id(2)] ImmutableArray<TopRow> Clients,
     [property: Id(3)] ImmutableArray<TopRow> Nodes, [property: Id(4)] ImmutableArray<SlowRequest> Slow,
-    [property: Id(5)] ImmutableArray<string> Unanswered);
+    [property: Id(5)] ImmutableArray<string> Unanswered)
+{
+    /// <summary>The partitions with most requests first; null if none had any.</summary>
+    [Id(6), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<PartitionRate>? Partitions { get; init; }
+}
 
 /// <summary>The requests of one bucket, client or node. Latency includes the wait in the queue, and is null without requests.</summary>
 [GenerateSerializer, Immutable, Alias("kv.TopRow")]

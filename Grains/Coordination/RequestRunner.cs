@@ -16,6 +16,9 @@ internal sealed class RequestRunner(
     WorkUnderWay requests, CoordinationOptions options, TimeProvider time, BucketLookup buckets, ForegroundLatency latency,
     ClockSync clocks, Peers peers, ClusterCatalog cluster, Quotas quotas, RecentOverload overload)
 {
+    /// <summary>Stands for the keys of a request that has several, or a partition.</summary>
+    public const string AnyKey = "*";
+
     private static readonly RequestError TooLate =
         new(KvErrorCode.DeadlineExceeded, "The deadline passed before the request began; nothing was asked or written.");
 
@@ -120,6 +123,7 @@ internal sealed class RequestRunner(
             var detail = $"The bucket is {EnumText.Of(bucket.Consistency)}: only its home replicas count, so that sloppy cannot be true.";
             return (RequestRules.Invalid(detail).NotDone(), null);
         }
+        if (key.Key != AnyKey) peers.NoteRequest(key, bucket);
         var kindVersion = peers.Catalog.KindVersionFor(key.Bucket, bucket.N);
         var target = new DataTarget(key, bucket, isSloppy, deadline) { KindVersion = kindVersion, NeedsWitnesses = true };
         return adds is { } bytes && bucket.QuotaBytes is { } quota ? await quotas.AdmitAsync(target, quota, bytes) : (null, target);

@@ -29,6 +29,9 @@ internal sealed class ClusterGrain(
     ValueTask<DeletionsResult> IDeletionGrain.StartAsync(string bucket, DeletionScope scope, string? prefix) =>
         deletions.StartAsync(bucket, scope, prefix);
 
+    ValueTask<DeletionsResult> IDeletionGrain.TrimAsync(string bucket, string partition, string? to) =>
+        deletions.TrimAsync(bucket, partition, to);
+
     ValueTask<DeletionsResult> IDeletionGrain.ListAsync(string bucket) => deletions.ListAsync(bucket);
 
     ValueTask<DrainReply> IDrainGrain.SetDrainedAsync(string node, bool isDrained) => drains.SetAsync(node, isDrained);
@@ -119,7 +122,7 @@ internal sealed class ClusterGrain(
         if (bucket.Error is not null) return new LocateResult(bucket.Error, key, "", 0, 0, []);
 
         var ring = peers.Replicas.Ring;
-        var hash = KeySpace.PositionOf(key.Bucket, key.Key);
+        var hash = KeySpace.PositionOf(key, bucket.Properties!.PartitionBy);
         var range = KeySpace.RangeOf(hash, ring.KeyRanges);
         var homes = peers.Replicas.HomeReplicas(range, bucket.Properties!.N);
         var isTyped = bucket.Properties.Type is not null;

@@ -41,6 +41,7 @@ using OrleansKv.Services.Deletions;
 using OrleansKv.Services.Handoff;
 using OrleansKv.Services.Keyspace;
 using OrleansKv.Services.Listing;
+using OrleansKv.Services.Partitions;
 using OrleansKv.Services.PubSub;
 using OrleansKv.Services.Reaping;
 using OrleansKv.Services.Rebalancing;
@@ -188,6 +189,7 @@ public static class KvSiloBuilderExtensions
             provider, options.AntiEntropy.MaxBatchKeys, options.AntiEntropy.MaxSlowdown, options.AntiEntropy.CallTimeout));
         services.AddMeasured(TransferMetrics.Nodes);
         services.AddSingleton<DeletionTable>().AddSingleton<DeletionJournal>().AddSingleton<StoreSweep>().AddSingleton<DeletionRequests>();
+        services.AddSingleton<PartitionSweep>().AddSingleton<PartitionListing>().AddSingleton<PartitionReaders>();
         services.AddSingleton<TransactionRecovery>().LogSparingly<TransactionSweep>().AddMeasured(SweepMetrics.Nodes);
         services.AddLifecycle<NodeReminders>().AddLifecycle<Handshakes>();
         services.AddSingleton<ActiveNodes>().AddSingleton(new AdvertisedUrl(options.AdvertisedUrl));

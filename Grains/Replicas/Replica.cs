@@ -17,6 +17,7 @@
 //    the write could land after a new replica has copied the range.
 // 7. Plain versions and linearizable records never overwrite each other. An accept never lowers the ballot of a readable record.
 // 8. A record is replaced unread only if its fingerprint shows that a merge would store the same set.
+// 9. In a bucket that has or had partitions, a key is refused unless the catalog's separator places it in this range.
 
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
@@ -60,6 +61,7 @@ internal sealed partial class Replica(
         if (!isOperation && hasType(command.Key.Bucket)) return Refused(WriteStatus.BucketHasType);
         if (node.StateOf(command.Key.Bucket) != BucketState.Plain) return Refused(WriteStatus.NeedsConsensus);
         if (command.KindVersion < node.Catalog?.KindVersionOf(command.Key.Bucket)) return Refused(WriteStatus.NeedsConsensus);
+        if (node.IsMisplaced(id.Range, command.Key)) return Refused(WriteStatus.NeedsConsensus);
         if (Reads.IsStale(command.RingVersion)) return Refused(WriteStatus.StaleRing);
         if (!ValueChecksum.Verify(command.Content) || command.Known?.Verify() == false)
         {
@@ -131,6 +133,7 @@ internal sealed partial class Replica(
         await _turns;
         if (!await node.KnowsKindAsync(command.Key, command.KindVersion)) return WriteStatus.NeedsConsensus;
         if (Reads.IsStale(command.RingVersion)) return WriteStatus.StaleRing;
+        if (node.IsMisplaced(id.Range, command.Key)) return WriteStatus.NeedsConsensus;
         var isRepair = command.RepairTicket == RepairTicket;
         var cause = isRepair ? CommitCause.Exchange : CommitCause.Write;
         if (command.Set.IsRegister()) return isRepair ? await AcceptAsync(command.Key, command.Set, cause) : WriteStatus.NeedsConsensus;

@@ -35,6 +35,9 @@ internal sealed record ReplicaNode(
     public ValueTask<bool> KnowsKindAsync(ObjectKey key, long? kindVersion) =>
         kindVersion is not null && Witness is { MayLackCatalog: true } ? new(Witness.KnowsKindAsync(key.Bucket)) : new(true);
 
+    public bool IsMisplaced(int range, ObjectKey key) =>
+        KeySpace.IsMisplaced(key, Catalog?.Find(key.Bucket), range, Ring.Snapshot.KeyRanges);
+
     /// <summary>Whether a change would store a new value in space that is reserved. The cluster's own records always fit.</summary>
     public bool LacksSpaceFor(ObjectKey key, VersionSet held, VersionSet next, bool mayUseReserve) =>
         Disk > (mayUseReserve ? DiskLevel.Full : DiskLevel.Normal)

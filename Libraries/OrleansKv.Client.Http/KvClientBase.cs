@@ -156,8 +156,11 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
     public async Task<BucketProperties> GetBucketAsync(string bucket, CancellationToken cancellationToken = default)
     {
         RequestCheck.Bucket(bucket);
-        return await _runner.RunAsync(
-            new Call("get-bucket", null, null, IsWrite: false, MayRepeat: true), (address, token) => _transport.GetBucketAsync(address, bucket, token), static _ => 0, cancellationToken);
+        var properties = await _runner.RunAsync(
+            new Call("get-bucket", null, null, IsWrite: false, MayRepeat: true),
+            (address, token) => _transport.GetBucketAsync(address, bucket, token), static _ => 0, cancellationToken);
+        Buckets.NoteSeparator(bucket, properties.PartitionBy);
+        return properties;
     }
 
     /// <inheritdoc/>

@@ -141,6 +141,21 @@ public sealed record KvListOptions
     /// and works with any client.
     /// </summary>
     public string? After { get; init; }
+
+    /// <summary>
+    /// The lowest key of the listing, with its partition. This and the next three need a prefix that includes a partition and its
+    /// separator. Such a listing is in the order of the keys' UTF-8 bytes.
+    /// </summary>
+    public string? From { get; init; }
+
+    /// <summary>The listing has only keys below this one.</summary>
+    public string? To { get; init; }
+
+    /// <summary>Whether the highest key comes first.</summary>
+    public bool Reverse { get; init; }
+
+    /// <summary>How long an empty listing waits for a key, up to 60 seconds. The bucket must be linearizable.</summary>
+    public TimeSpan Wait { get; init; }
 }
 
 /// <summary>How to carry out an operation.</summary>

@@ -52,7 +52,8 @@ internal sealed class KillableDirectory(IStoreDirectory directory) : IStoreDirec
 
         public bool TryGet(ReadOnlySpan<byte> key, out byte[]? value) => index.TryGet(key, out value);
 
-        public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end) => index.Seek(from, end);
+        public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, bool isReverse = false) =>
+            index.Seek(from, end, isReverse);
 
         public void Write(ReadOnlySpan<KeyValuePair<byte[], byte[]?>> rows) => owner.Alive(index).Write(rows);
 

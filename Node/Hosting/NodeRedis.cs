@@ -62,8 +62,7 @@ internal static class NodeRedis
             RequestRules.MaxKeyBytes, node.MaxValueBytes, node.MaxConcurrentRequests, node.MaxRequestBytesInFlight, node.RequestTimeout,
             store != StoreKind.Memory);
         services.AddSingleton<RingSize>(static provider => () => provider.GetRequiredService<CurrentRing>().Snapshot.Ring.Members.Length);
-        services.AddSingleton<RangeOfKey>(static provider =>
-            key => KeySpace.RangeOf(key.Bucket, key.Key, provider.GetRequiredService<CurrentRing>().Snapshot.KeyRanges));
+        services.AddSingleton<RangeOfKey>(static provider => key => provider.GetRequiredService<Peers>().RangeOf(key));
         services.AddSingleton<ProposersAbort>(static provider =>
             () => provider.GetRequiredService<Peers>().Level >= FeatureLevel.PeerProof);
         services.AddSingleton<MakeContent>(ValueChecksum.Create).AddSingleton<TransportSetup>(BudgetedListeners.AddTo);

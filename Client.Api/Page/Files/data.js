@@ -65,6 +65,7 @@ async function openBucket(main, bucket, signal, place) {
   let pages = null;
   let { prefix = '' } = place;
   let typed = prefix;
+  const isInPartition = () => Boolean(properties?.partitionBy) && prefix.includes(properties.partitionBy);
   let live = null;
   let following = null;
   const deletions = deletionsOf(bucket, signal, () => draw(), load);
@@ -87,6 +88,7 @@ async function openBucket(main, bucket, signal, place) {
                   : ({ lww: 'the last one wins', merge: 'are merged' }[properties.conflict] ?? 'are kept as siblings'),
               'Values are': properties.type && `${properties.type}s`,
               Consistency: properties.consistency,
+              'Partitions end at': properties.partitionBy && their(properties.partitionBy),
               'Values live': properties.ttl ?? 'for ever',
               'Change feed': properties.changes ? 'on' : 'off',
               ...(usage && Object.fromEntries(Object.entries(FIGURES).map(([name, of]) => [name, of(usage)]))),
@@ -118,6 +120,8 @@ async function openBucket(main, bucket, signal, place) {
       el('p', { class: 'quiet' }, 'To write a new key, open it by its name.'),
       editor(),
       deletions(prefix),
+      isInPartition() &&
+        el('p', null, el('button', { type: 'button', onclick: turn }, place.isReverse ? 'Show the first keys' : 'Show the last keys')),
       names(pages, 'key', prefix ? 'No key begins like that.' : 'This bucket has no keys.', all =>
         el(
           'ul',
@@ -128,10 +132,18 @@ async function openBucket(main, bucket, signal, place) {
       live?.view(),
     );
 
+  function turn() {
+    Object.assign(place, { isReverse: !place.isReverse, shown: 0 });
+    read(prefix);
+  }
+
   function read(wanted) {
     prefix = wanted;
-    const own = (pages = new Pages(`${bucketPath(bucket)}/keys`, 'keys', prefix ? { prefix } : {}, signal, () => {
+    const isReverse = isInPartition() && place.isReverse;
+    const query = { ...(prefix && { prefix }), ...(isReverse && { reverse: true }) };
+    const own = (pages = new Pages(`${bucketPath(bucket)}/keys`, 'keys', query, signal, () => {
       if (pages !== own) return;
+      if (isInPartition()) own.direction = isReverse ? -1 : 1;
       if (!own.isLoading && !own.problem) place.shown = own.names.length;
       draw();
     }));
@@ -155,6 +167,7 @@ async function openBucket(main, bucket, signal, place) {
       if (problem instanceof Problem) return problem;
       throw problem;
     });
+    if (isInPartition() && place.isReverse) read(prefix);
     follow();
     draw();
     // The list of keys needs the same right and the same nodes, and shows the problem.

@@ -8,10 +8,21 @@ const STEP = 100;
 /** How many names changes may add to those that were asked for. */
 const MOST_ADDED = 400;
 
+const encoder = new TextEncoder();
+
+/** Orders names by their UTF-8 bytes, as a partition does. */
+function compare(left, right) {
+  const [a, b] = [encoder.encode(left), encoder.encode(right)];
+  const place = a.findIndex((byte, i) => byte !== b[i]);
+  return place < 0 || place === b.length ? a.length - b.length : a[place] - b[place];
+}
+
 export class Pages {
   names = [];
   /** By bucket, where the query asks for it. */
   usage = new Map();
+  /** For the keys of one partition: 1 if they ascend, and -1 if they descend. Otherwise 0. */
+  direction = 0;
   isLoading = false;
   problem = null;
   #next = null;
@@ -71,6 +82,7 @@ export class Pages {
       }
       this.#held.clear();
       this.names = [...names];
+      if (this.direction) this.names.sort((left, right) => this.direction * compare(left, right));
     }
     this.changed();
   }

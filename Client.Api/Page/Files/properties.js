@@ -4,7 +4,13 @@ import { Problem, ask, bodyOf, bucketPath, tagOf } from './api.js';
 import { el } from './dom.js';
 import { problemText, question } from './parts.js';
 
-const FIELDS = { r: 'Reads wait for', w: 'Writes wait for', ttl: 'Time to live, such as 30m', quota: 'Quota, such as 10GB' };
+const FIELDS = {
+  r: 'Reads wait for',
+  w: 'Writes wait for',
+  ttl: 'Time to live, such as 30m',
+  quota: 'Quota, such as 10GB',
+  partitionBy: 'Separator of partitions, such as /',
+};
 
 /** Returns what draws the section. `draw` is called when it has changed, and `reload` when the bucket has. */
 export function propertiesOf(bucket, signal, draw, reload) {

@@ -29,6 +29,12 @@ const SLOW = [
   { title: 'Its disk', isNumber: true, cell: slow => time(slow.diskMs) },
 ];
 
+const PARTITIONS = [
+  { title: 'Partition', cell: hot => (hot.partition === null ? '–' : their(hot.partition)) },
+  { title: 'Bucket', cell: hot => their(hot.bucket) },
+  FIGURES[1],
+];
+
 export const title = () => 'Top';
 
 export function open(main, _, signal) {
@@ -57,6 +63,7 @@ const view = top => [
   part('Buckets', 'Bucket', top.buckets),
   part('Clients', 'Client', top.clients),
   part('Nodes', 'Node', top.nodes),
+  top.partitions && [el('h2', null, 'Hot partitions'), table('Hot partitions', PARTITIONS, top.partitions)],
   top.slow.length > 0 && [el('h2', null, 'Slow requests'), table('Slow requests', SLOW, top.slow)],
 ];
 

@@ -22,8 +22,8 @@ internal static class BucketCommand
         var (bucket, json) = (DataCommand.Bucket(), DataCommand.Json());
         var changes = new Argument<string[]>("PROPERTY=VALUE")
         {
-            Description = "What to change: n, r, w, conflict, type, consistency, ttl, changes, quota or evict. All others stay. "
-                + "Set consistency=linearizable before the first write.",
+            Description = "What to change: n, r, w, conflict, type, consistency, ttl, changes, quota, evict or partitionBy. All others "
+                + "stay. Set consistency=linearizable and partitionBy before the first write.",
             Arity = ArgumentArity.ZeroOrMore,
             HelpName = "PROPERTY=VALUE",
         };
@@ -124,64 +124,8 @@ internal static class BucketCommand
         if (properties.QuotaBytes is { } quota)
             table.AddRow("quota", PlanText.Bytes(quota), $"{atQuota} from this size on");
         if (properties.Evicts) table.AddRow("evict", "true", "the keys that expire soonest go first");
+        if (properties.PartitionBy is { } separator)
+            table.AddRow("partitionBy", Markup.Escape(separator), "keys with the same part before this are kept together, in order");
         return table;
-    }
-}
-
-/// <summary><c>kv ls</c>: lists buckets, or the keys of one.</summary>
-internal static class ListCommand
-{
-    private const int BufferLength = 64 * 1024;
-
-    public static Command Create(DataConsole console)
-    {
-        var bucket = Symbols.Optional("BUCKET", "The bucket whose keys are listed; all buckets when left out.");
-        var prefix = Symbols.Value<string?>("--prefix", "TEXT", "Lists only keys that begin with this.");
-        var json = new Option<bool>("--json") { Description = "Writes JSON lines." };
-        var usage = new Option<bool>("--usage")
-        {
-            Description = "Shows keys, size and quota of the bucket, or of each. On a terminal, the list of buckets has them anyway.",
-        };
-        var command = DataCommand.Create(
-            "ls", "Lists buckets with their sizes, or the keys of one.", [bucket, prefix, usage, json], console,
-            async (parsed, cluster, cancellationToken) =>
-        {
-            await using var client = cluster.CreateWaitingClient();
-            if (parsed.GetValue(usage))
-            {
-                await UsageList.ShowAsync(console, client, parsed.GetValue(bucket), parsed.GetValue(json), cancellationToken);
-                return ExitCode.Done;
-            }
-
-            // Scripts read one name from each line.
-            if (console.IsOutputTerminal && parsed.GetValue(bucket) is null && !parsed.GetValue(json)
-                && await UsageList.TryShowAsync(console, cluster.Client, cancellationToken))
-                return ExitCode.Done;
-            var names = parsed.GetValue(bucket) is { } from
-                ? client.ListKeysAsync(from, new KvListOptions { Prefix = parsed.GetValue(prefix) }, cancellationToken)
-                : client.ListBucketsAsync(cancellationToken);
-            var field = parsed.GetValue(bucket) is null ? "bucket" : "key";
-            await using var lines = new StreamWriter(console.Output, new UTF8Encoding(false), BufferLength, leaveOpen: true)
-            {
-                NewLine = "\n",
-            };
-            await foreach (var name in names.WithCancellation(cancellationToken))
-            {
-                var text = parsed.GetValue(json) ? $$"""{"{{field}}":"{{JsonEncodedText.Encode(name, DataConsole.JsonOptions.Encoder)}}"}"""
-                    : name;
-                await lines.WriteLineAsync(
-                    !console.IsOutputTerminal ? text : parsed.GetValue(json) ? TerminalText.Json(text) : TerminalText.OneLine(text));
-            }
-
-            return ExitCode.Done;
-        });
-        command.Validators.Add(result =>
-        {
-            if (result.GetResult(prefix) is not null && result.GetResult(bucket) is not { Tokens.Count: > 0 })
-                result.AddError("--prefix is for the keys of a bucket: name it too.");
-            if (result.GetResult(prefix) is not null && result.GetResult(usage) is { Implicit: false })
-                result.AddError("--usage counts whole buckets, so it takes no --prefix.");
-        });
-        return command;
     }
 }

@@ -48,6 +48,12 @@ internal static class TopCommand
             await console.ShowAsync(screen => screen.Write(TableOf(title, rows)), cancellationToken);
         }
 
+        if (top.Partitions is { } partitions)
+        {
+            await SayAsync("");
+            await console.ShowAsync(screen => screen.Write(TableOf(partitions)), cancellationToken);
+        }
+
         if (!top.Slow.IsEmpty) await console.WriteLineAsync("\nslow requests, the newest first (UTC):", cancellationToken);
         foreach (var slow in top.Slow) await SayAsync(LineOf(slow));
         if (!top.Unanswered.IsEmpty)
@@ -72,6 +78,15 @@ internal static class TopCommand
             table.AddRow(cells.Select(static cell => new Text(cell)));
         }
 
+        return table;
+    }
+
+    private static Table TableOf(ImmutableArray<PartitionRate> partitions)
+    {
+        var table = DataConsole.TableOf("hot partition", "bucket", "req/s");
+        table.Columns[^1].RightAligned().NoWrap();
+        foreach (var (bucket, name, rate) in partitions)
+            table.AddRow(new Text(TerminalText.OneLine(name ?? "(hidden)")), new Text(bucket), new Text(Rough(rate)));
         return table;
     }
 

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
 using Orleans.Serialization;
+using OrleansKv.Partitions;
 using OrleansKv.Redis;
 using OrleansKv.Transactions;
 
@@ -76,12 +77,21 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
     /// <summary>The same for the fingerprint of a replaced record.</summary>
     private BatchPacker Add(bool isSet, ulong replaces) => replaces == 0 ? Add(isSet) : Add(isSet ? 3L : 2L).Add((long)replaces);
 
-    /// <summary>2 in the place of the flag marks one that waits briefly.</summary>
-    private BatchPacker Add(RegisterOperation? operation) => operation is null ? Add(false) : Add(operation.WaitsBriefly ? 2L : 1L)
-        .Add((long)operation.Action)
+    /// <summary>The flag is 1 higher for one that waits briefly, and 2 higher if a part for its partition follows at the end.</summary>
+    private BatchPacker Add(RegisterOperation? operation) => operation is null ? Add(false)
+        : Add((operation.WaitsBriefly ? 2L : 1L) + (operation.Partition is null ? 0 : 2)).Add((long)operation.Action)
         .Add(operation.Content).Add(operation.Condition).Add(operation.Ttl).Add(operation.Amount).Add((long)operation.Id)
         .Add(operation.Restored).AddRare(operation.Doubts).Add(operation.Deadline).Add(operation.KeepsExpiry).Add(operation.CopySince)
-        .Add(operation.Commands).Add(operation.Part).Add(operation.Verdict).Add(operation.Table);
+        .Add(operation.Commands).Add(operation.Part).Add(operation.Verdict).Add(operation.Table).Add(operation.Partition);
+
+    private BatchPacker Add(PartitionPart? part) => part is null ? this : Add(part.Separator)
+        .Add(part.Values, static (to, value) => to.Add(value)).Add(part.Expect).Add(part.Keys).Add(part.Limit).Add((long)part.Kind)
+        .Add(part.Wait);
+
+    private BatchPacker Add(KeyInterval? keys) => keys is null ? Add(false) : Add(true).Add(keys.From).Add(keys.To).Add(keys.IsReverse);
+
+    private BatchPacker Add(RowPage? page) => page is null ? this
+        : Add(page.Rows, static (to, row) => to.Add(row.Key).Add(row.Content).Add(row.Digest).Add((long)row.State)).Add(page.UpTo);
 
     private BatchPacker Add(KeyPart? part) => part is null ? Add(false) : Add(true)
         .Add(part.Steps, static (to, step) => to.Add(step)).Add(part.MaxBytes).Add(part.Owner).Add(part.Written).Add(part.Stamp);
@@ -97,9 +107,11 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
     /// <summary>It takes the place of the flag. Without a term, the bytes are those of release 0.3.0.</summary>
     private BatchPacker AddLastTerm(long term) => term == 0 ? Add(true) : Add(2L).Add(term);
 
-    private BatchPacker Add(RegisterAnswer? answer) => answer is null ? Add(false) : Add(true).Add((long)answer.Kind)
+    /// <summary>2 in the place of the flag says that a page follows at the end.</summary>
+    private BatchPacker Add(RegisterAnswer? answer) => answer is null ? Add(false) : Add(answer.Page is null ? 1L : 2L)
+        .Add((long)answer.Kind)
         .Add(answer.Revision).Add(answer.Number).Add(answer.Content).Add(answer.Written.Value).Add(answer.Replies)
-        .Add(answer.Steps ?? default, static (to, step) => to.Add(step)).Add(answer.Holder);
+        .Add(answer.Steps ?? default, static (to, step) => to.Add(step)).Add(answer.Holder).Add(answer.Page);
 
     private BatchPacker Add(Proposal? proposal) => proposal is null ? Add(false) : Add(true)
         .Add(proposal.Ballot).Add(proposal.Written.Value).Add(proposal.Content).Add(proposal.Notes);

@@ -93,7 +93,7 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
     {
         Accepted = Proposal(),
         Names = Rare<ImmutableArray<string>?>(),
-        Answer = Flag() ? Answer() : null,
+        Answer = Answer(),
         Now = Number(),
         Copy = Rare<BucketCopy>(),
         Keys = Rare<ImmutableArray<KeyDigest>?>(),
@@ -103,7 +103,7 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
 
     private RegisterOperation? Operation() => Number() is not (not 0 and var kind) ? null : new((RegisterAction)Number())
     {
-        WaitsBriefly = kind == 2,
+        WaitsBriefly = kind is 2 or 4,
         Content = Content(),
         Condition = Condition(),
         Ttl = Number(),
@@ -120,13 +120,28 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
         Table = LastTerm() is { } term
             ? new((TableAction)Number(), Number()) { LastTerm = term, IdleAfter = Number(), Manifest = Value() }
             : null,
+        Partition = kind > 2 ? Partition() : null,
     };
 
-    private RegisterAnswer Answer() => new((AnswerKind)Number(), Number(), Number(), Content(), new(Number()), Strings())
+    private PartitionPart Partition() => new(Name())
     {
-        Steps = Steps(static source => source.Flag() ? source.Answer() : throw Damaged()) is { IsDefault: false } steps ? steps : null,
-        Holder = TransactionId(),
+        Values = List(static source => source.Content() ?? throw Damaged()),
+        Expect = NumberOrNull(),
+        Keys = Flag() ? new(Text(), Text(), Flag()) : null,
+        Limit = Int(),
+        Kind = (PageKind)Number(),
+        Wait = Number(),
     };
+
+    private RegisterAnswer? Answer() => Number() is not (not 0 and var flag) ? null
+        : new((AnswerKind)Number(), Number(), Number(), Content(), new(Number()), Strings())
+        {
+            Steps = Steps(static source => source.Answer() ?? throw Damaged()) is { IsDefault: false } steps ? steps : null,
+            Holder = TransactionId(),
+            Page = flag == 2 ? new(List(static source => source.Row()), Text()) : null,
+        };
+
+    private PageRow Row() => new(Text(), Content(), (uint)Number(), (RowState)Number());
 
     private KeyPart Part() => new(Steps(static source => source.Operation() ?? throw Damaged()), Number())
     {

@@ -1,10 +1,10 @@
-// A bucket's kind is its N, its data type and whether it is linearizable. It decides how keys are stored and which quorums count, so it
-// changes only while the bucket has no keys. That takes two changes of the catalog: the first reserves the bucket, and the second applies
-// the new kind or cancels the reservation.
+// A bucket's kind is its N, its data type, its separator and whether it is linearizable. It decides how and where keys are stored and which
+// quorums count, so it changes only while the bucket has no keys. That takes two changes of the catalog: the first reserves the bucket, and
+// the second applies the new kind or cancels the reservation.
 //
 // Invariants:
-// 1. A replica that knows of the reservation refuses plain writes to the bucket. The nodes are asked for keys under a catalog that has the
-//    reservation, so a node that reports none takes none afterwards.
+// 1. A replica that knows of the reservation refuses plain writes to the bucket, and votes too if the separator is to change. The nodes
+//    are asked for keys under a catalog that has the reservation, so a node that reports none takes none afterwards.
 // 2. The new kind is applied only if no node reports a key, and fewer than W nodes are absent, apart from those that the operator declares
 //    dead. The absent nodes alone cannot have acknowledged a write with the bucket's W. A bucket gives up its type only if all nodes
 //    answer.
@@ -40,6 +40,12 @@ internal sealed class BucketChanges(
     /// </summary>
     public string? Check(BucketProperties wanted, BucketProperties? present = null)
     {
+        if (wanted.PartitionBy is not null && peers.Level < FeatureLevel.PeerProof)
+        {
+            return $"partitionBy needs feature level {FeatureLevel.PeerProof}, and the cluster is at {peers.Level}. "
+                + "Upgrade all nodes, and lift MaxFeatureLevel.";
+        }
+
         var nodes = peers.Ring.Snapshot.Ring.Members.Length;
         var fits = wanted.N <= lookup.Defaults.N || wanted.N == present?.N;
         return BucketRules.Check(wanted, fits ? BucketRules.MaxN : nodes, peers.Options.MaxTtl) ?? (wanted.Kind().IsLinearizable
@@ -158,10 +164,12 @@ internal sealed class BucketChanges(
     {
         var (what, present) = former.N > wanted.N
             ? ("n", $"n={former.N}")
+            : former.PartitionBy != wanted.PartitionBy
+            ? ("partitionBy", former.PartitionBy is { } separator ? $"partitionBy '{separator}'" : "no partitions")
             : ("type", former.Type is { } type ? $"the type '{EnumText.Of(type)}'" : "no type");
         var detail = former.Kind() == wanted.Kind() || RaiseRules.IsRaise(former, wanted)
             ? "The bucket has keys, so it keeps its conflict rule."
-            : wanted.Kind().IsLinearizable
+            : wanted.Kind().IsLinearizable && !former.Kind().IsLinearizable
                 ? "The bucket has keys. Make another bucket linearizable before its first write, and copy the keys."
                 : $"The bucket has keys, with {present}, which cannot {(what == "n" ? "fall" : "change")} under them. "
                     + $"Give another bucket the {what} that is wanted before its first write, and copy the keys.";
@@ -190,7 +198,7 @@ internal sealed class BucketChanges(
     private async Task<RequestError?> CheckAsync(string bucket, BucketProperties former, BucketProperties wanted, DateTimeOffset deadline)
     {
         var isSameKind = former.Kind() == wanted.Kind();
-        if (former.Kind().IsLinearizable) return null;
+        if (former.Kind().IsLinearizable && former.PartitionBy == wanted.PartitionBy) return null;
         if (isSameKind && !(wanted.KeepsConflictUnderKeys && former.Conflict != wanted.Conflict))
             return await CheckSiblingsAsync(bucket, former, wanted, deadline);
         var (w, losesType) = (QuorumArithmetic.Resolve(former.W, former.N), former.Type is not null && former.Type != wanted.Type);

@@ -31,7 +31,8 @@ internal sealed class BulkWrite(QuorumWriter writer, DataTarget target, ILogger 
     /// <summary>Adds a write. Null if it must go alone.</summary>
     public Item? TryAdd(string key, WriteIntent intent)
     {
-        var range = KeySpace.RangeOf(target.Key.Bucket, key, _table.Ring.KeyRanges);
+        _peers.NoteRequest((target.Key.Bucket, key), target.Bucket);
+        var range = KeySpace.RangeOf((target.Key.Bucket, key), target.Bucket.PartitionBy, _table.Ring.KeyRanges);
         if (!_routes.TryGetValue(range, out var route)) _routes[range] = route = RouteOf(range);
         if (route is null || !_keys.Add(key)) return null;
         _items.Add(new Item(new BulkKey(key, range, _table.Ring.VersionOf(range)), intent, route));

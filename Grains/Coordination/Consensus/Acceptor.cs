@@ -13,7 +13,9 @@
 //    holds for an accepted record, and for any record above the promise. A copy from repair may have come after such a proposer's query.
 
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using OrleansKv.Storage;
+using OrleansKv.Storage.Index;
 using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Coordination.Consensus;
@@ -25,6 +27,7 @@ namespace OrleansKv.Coordination.Consensus;
 internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserver
 {
     private const int KeysPerPage = 256;
+    private const int MaxPageChars = 256 << 10;
 
     /// <summary>A proposer would send a coordinator less than this where commands read a part of the value.</summary>
     private const int MaxLearnedBytes = 32 * 1024;
@@ -44,6 +47,9 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
     /// <summary>Counts the pages that reaping has compared with this replica. A key is reaped after two.</summary>
     public long Confirmations { get; set; }
 
+    /// <summary>Counts the records that repair has begun to copy here.</summary>
+    public long Copies { get; private set; }
+
     public NodeMemory Memory => node.Memory;
 
     public bool IsDiskFull => node.Disk != DiskLevel.Normal;
@@ -59,6 +65,12 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         : node.Catalog?.IsOutgrown(request.Key.Bucket, request.N) == true ? new(ConsensusStatus.StaleRing)
         : node.Completeness.CompleteUpTo(request.Range, request.RingVersion, RecordKinds.Votes) < request.N ? new(ConsensusStatus.NoVote)
         : null;
+
+    /// <summary>Whether the bucket's separator is about to change, or places the key in another range. The caller has missed that.</summary>
+    public bool IsMisplaced(ConsensusRequest request) =>
+        node.Catalog?.Find(request.Key.Bucket) is { } entry
+        && ((entry.ReservedFor is { } next && next.PartitionBy != entry.Properties?.PartitionBy)
+            || (request.Key.Key.Length > 0 && KeySpace.IsMisplaced(request.Key, entry, request.Range, node.Ring.Snapshot.KeyRanges)));
 
     public async ValueTask<ConsensusReply> VoteAsync(ConsensusRequest request)
     {
@@ -83,6 +95,7 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
                 request.Key, RegisterRecords.SetOf(request.Proposal!), isLatest: request.Known == ConsensusReply.DamagedBallot))),
             ConsensusStep.Query => ReplyOf(await Replica.ReadRegisterAsync(request.Key), request.Known),
             ConsensusStep.List => await ListAsync(request.Key.Bucket, (ulong)request.Known),
+            ConsensusStep.Page => await PageAsync(request.Key.Bucket, request.Operation!.Partition!),
             _ => ConsensusReply.Ok,
         };
         // A cut may have begun meanwhile. No vote on a later state may leave this node until all nodes have noted their states.
@@ -136,6 +149,7 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
     /// <summary>A copy of the promise counts too. The promise may have been lost, and the records from before it be copies.</summary>
     public void OnCopying(ObjectKey key, VersionSet set)
     {
+        Copies++;
         if (set.IsRegister()) StateOf(key.Bucket).NoteCopies(RegisterRecords.BallotOf(set));
     }
 
@@ -152,7 +166,7 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
     private ConsensusReply RecordOf(ConsensusRequest request, ReadReply read, bool isSent)
     {
         if (read.IsUnsure || !MayTell(request)) return ConsensusReply.NoVote;
-        if (read.Status == ReadStatus.Missing) return ConsensusReply.Ok;
+        if (read.Status == ReadStatus.Missing) return IsMisplaced(request) ? ConsensusReply.NoVote : ConsensusReply.Ok;
         if (read is not { Status: ReadStatus.Found, Set: { } record } || !record.IsRegister()) return ConsensusReply.NoVote;
         // The coordinator may have missed the deletion.
         if (node.Deletions.CutoffOf(request.Key) is > 0 and var cutoff
@@ -174,6 +188,7 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         : new ConsensusReply(ConsensusStatus.Ok, held.Ballot) { Accepted = held.Ballot > known ? held : null };
 
     private ConsensusReply? Refuse(ConsensusRequest request, AcceptorState state) => Abstain(request)
+        ?? (IsMisplaced(request) ? new ConsensusReply(ConsensusStatus.StaleRing) : null)
         ?? (CasPaxos.Allows(state.Promise.Ballot, state.Floor.Ballot, request.Step, request.Ballot)
             ? null
             // A promise that the store has refused belongs to no term, and is no reason to end one.
@@ -198,6 +213,33 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         return node.Store.Losses.Count > 0
             ? new ConsensusReply(ConsensusStatus.NoVote)
             : ConsensusReply.Ok with { Keys = page };
+    }
+
+    /// <summary>The answer's number is the checksum of all the bucket's records here. It counts only if the revision is 1.</summary>
+    private async ValueTask<ConsensusReply> PageAsync(string bucket, PartitionPart wanted)
+    {
+        var index = await keys.GetKeysAsync();
+        index.Index.ThrowIfDamaged();
+        var (totals, isIdle) = (index.TotalsOf(bucket), Replica.InFlight.Count == 0);
+        var page = await index.ScanAsync(scan => PageOf(scan.Within(bucket, wanted.Keys!), wanted.Limit));
+        var answer = new RegisterAnswer(AnswerKind.Done, isIdle && totals.Damaged == 0 ? 1 : 0, (long)totals.Checksum) { Page = page };
+        return ConsensusReply.Ok with { Answer = answer };
+
+        static RowPage PageOf(IEnumerable<IndexedKey> ordered, int limit)
+        {
+            var (rows, chars) = (ImmutableArray.CreateBuilder<PageRow>(), 0);
+            foreach (var key in ordered)
+            {
+                if (rows.Count == limit || chars >= MaxPageChars) return new(rows.ToImmutable(), rows[^1].Key);
+                var state = key.Is(KeyTraits.Damaged | KeyTraits.Intent) ? RowState.Unknown
+                    : key.Is(KeyTraits.Tombstone) ? RowState.Deleted
+                    : key.MayEnd ? RowState.Unknown : RowState.Lasting;
+                rows.Add(new(key.Key.Key, Content: null, key.Digest, state));
+                chars += key.Key.Key.Length;
+            }
+
+            return new(rows.DrainToImmutable(), UpTo: null);
+        }
     }
 
     /// <summary>Lower ballots are refused from now on. The new one is stored only after the accepts that were allowed before it.</summary>

@@ -7,6 +7,7 @@
 // 3. Everything else goes to the proposer: answers that differ, fail or are late, a range that moves, a value that has ended or is
 //    about to, and a staged write, unless this node has answered its commit.
 // 4. So does a key without a record. Reaping removes an expired value without consensus, and a proposer may still continue from it.
+// 5. So do the keys of a partitioned bucket. The head of their partition may have trimmed them.
 
 using System.Collections.Concurrent;
 using OrleansKv.Coordination.Quorums;
@@ -30,8 +31,8 @@ internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers 
     public async Task<RegisterResult> RunAsync(DataTarget target, RegisterOperation read)
     {
         var (table, turn, latest) = (peers.Replicas, Interlocked.Increment(ref _reads), commits.Latest);
-        var range = KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, table.Ring.KeyRanges);
-        var isWorthTrying = _rounds.IsGood || turn % MaxMisses == 0;
+        var range = target.RangeIn(table.Ring);
+        var isWorthTrying = target.Bucket.PartitionBy is null && (_rounds.IsGood || turn % MaxMisses == 0);
         if (isWorthTrying && MayLearn(read) && !table.Ring.Moves(range) && Begin(target, table, range, turn) is { } round)
         {
             var result = await round.Task is { } chosen ? ResultOf(target.Key, commits.Apply(chosen, latest), read) : null;

@@ -77,7 +77,7 @@ internal sealed class LinearizableRequests(Registers registers, LearnerReads rea
             ? reads.RunAsync(target, new(RegisterAction.Read) { Commands = batch })
             : registers.RunAsync(target, new(RegisterAction.Commands) { Commands = batch });
 
-    private static long MillisecondsOf(TimeSpan? ttl) => (long)(ttl?.TotalMilliseconds ?? 0);
+    public static long MillisecondsOf(TimeSpan? ttl) => (long)(ttl?.TotalMilliseconds ?? 0);
 
     private static RegisterResult Invalid(string reason) => new(RequestRules.Invalid(reason).NotDone());
 
@@ -95,7 +95,7 @@ internal sealed class LinearizableRequests(Registers registers, LearnerReads rea
         return registers.RunAsync(target, id is null ? operation : operation with { Id = HashOf(id) });
     }
 
-    private static ulong HashOf(string id) =>
+    public static ulong HashOf(string id) =>
         Math.Max(1, BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(MemoryMarshal.AsBytes(id.AsSpan()))));
 
     private PutResult ResultOf(RegisterResult result, bool hasTag = true) =>

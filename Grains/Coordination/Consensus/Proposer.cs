@@ -56,9 +56,16 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
     public Task<ConsensusReply> ProposeAsync(ConsensusRequest request)
     {
         if (range.Acceptor.Abstain(request) is { } refusal) return Task.FromResult(refusal);
+        if (request.Operation!.Partition?.Separator != range.Peers.Catalog.SeparatorOf(request.Key.Bucket))
+            return Task.FromResult(new ConsensusReply(ConsensusStatus.StaleRing));
         if (IsDamaged(request.Operation!)) throw new InvalidDataException("A value did not match its checksum on arrival.");
         if (CheckCopy(ref request) is { } kind) return Task.FromResult(ConsensusReply.Ok with { Answer = new(kind) });
         if (range.Acceptor.IsDiskFull && NeedsDisk(request)) return Task.FromResult(new ConsensusReply(ConsensusStatus.StoreFull));
+        return request.Operation!.Partition is null ? EnqueueAsync(request) : ProposeInPartitionAsync(request);
+    }
+
+    private Task<ConsensusReply> EnqueueAsync(ConsensusRequest request)
+    {
         var waiting = new Waiting(request);
         if (_queues.TryGetValue(request.Key.Key, out var queue)) queue.Add(waiting);
         else _ = DrainAsync(request.Key, _queues[request.Key.Key] = [waiting]);
@@ -70,7 +77,8 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
         && (!RegisterRecords.IsInternal(request.Key.Bucket) || request.Operation!.Part?.Bytes() > ReplicaNode.MaxFreeAnswerBytes);
 
     private static bool IsDamaged(RegisterOperation operation) =>
-        operation.Content is { } content ? !ValueChecksum.Verify(content) : operation.Part?.Steps.Any(IsDamaged) == true;
+        operation.Content is { } content ? !ValueChecksum.Verify(content)
+        : operation.Part?.Steps.Any(IsDamaged) ?? operation.Partition?.Values.Any(static value => !ValueChecksum.Verify(value)) == true;
 
     /// <summary>A read-only copy takes writes from its link alone, and any other bucket takes none from a link.</summary>
     private AnswerKind? CheckCopy(ref ConsensusRequest request)
@@ -137,7 +145,8 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
         var status = await prepared;
         return status == ConsensusStatus.Ok && (prepared != _prepared || !Serves()) ? ConsensusStatus.Conflict : status;
 
-        bool Serves() => _term is { IsOver: false } term && term.RingVersion == request.RingVersion && term.Ballot > request.Ballot;
+        bool Serves() => _term is { IsOver: false } term && term.RingVersion == request.RingVersion && term.Ballot > request.Ballot
+            && term.Partitions?.Separator == request.Operation!.Partition?.Separator;
     }
 
     private async Task<ConsensusStatus> PrepareAsync(ConsensusRequest request)
@@ -161,7 +170,10 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
         if (own.Status is ConsensusStatus.Silent or ConsensusStatus.StoreFailed) return ConsensusStatus.StoreFailed;
         if (range.Acceptor.Abstain(request) is { } refusal) return refusal.Status;
         var known = Math.Max(Math.Max(rival, before), Math.Max(request.Ballot, own.Ballot));
-        var term = new Term(prepare with { Ballot = CasPaxos.TermAfter(known, _time.GetUtcNow()) }, range);
+        var term = new Term(prepare with { Ballot = CasPaxos.TermAfter(known, _time.GetUtcNow()) }, range)
+        {
+            Partitions = request.Operation!.Partition is { } part ? new(request.Key.Bucket, part.Separator) : null,
+        };
         if (!term.ReachesQuorum()) return ConsensusStatus.Down;
 
         var began = Elapsed;
@@ -185,6 +197,7 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
     {
         if (!term.ReachesQuorum()) return ConsensusStatus.Down;
         PostponeScripts(key, batch);
+        if (term.Partitions is not null) PostponeAppends(key, batch);
         var found = await term.FindAsync(key, accepted => OnlyReads(batch, accepted));
         if (found.Status != ConsensusStatus.Ok) return found.Status;
         // An expiry is final. Without a checked time, only a lone replica may go on, with a value that never expires.
@@ -218,11 +231,18 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
 
         // Ballots are used up only by a batch that may write.
         var (now, writes) = (_time.GetUtcNow(), batch.Count(static waiting => waiting.Operation.TakesBallot()));
+        var partition = term.Partitions is { } partitions ? Admit(partitions, key, register, batch) : null;
+        if (batch.Count == 0) return ConsensusStatus.Ok;
+        var intent = register.Notes.Intent;
         ApplyVerdicts(register, key, batch);
         register.Expire(now);
         // A long script runs before ballots are taken, because reaping may raise the floor above them meanwhile.
         if (batch[0].Effort is { } effort and not ScriptEffort.Small && register.HolderAgainst(batch[0].Operation, now) is null)
+        {
             await RunAheadAsync(register, batch[0].Operation, effort, now);
+            if (partition is not null && !StillAdmits(term.Partitions!, partition, key, register, batch)) return ConsensusStatus.Conflict;
+        }
+
         var count = Math.Max(writes, register.Changes > 0 || !found.IsStable ? 1 : 0);
         if (term.TakeBallots(count) is not { } revision) return ConsensusStatus.Conflict;
         var ballot = revision + count - 1;
@@ -242,17 +262,24 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
             if (register.Changes > changes) (waiting.Ballot, revision) = (ballot, revision + 1);
         }
 
+        if (register.IsLost || (register.Changes == 0 && found.IsStable)) partition?.NoteUnchanged(register);
         // Nothing is proposed for a lost key: that would turn "lost" into "missing".
         if (register.IsLost) return ConsensusStatus.Ok;
         // The identity function finishes or fences a half-accepted write, before a read or a failed condition is answered.
         if (register.Changes == 0 && found.IsStable)
-            return found.IsConfirmed || batch.TrueForAll(static each => each.MayBeStale) ? ConsensusStatus.Ok : await term.ConfirmAsync();
+        {
+            var isSure = found.IsConfirmed || batch.TrueForAll(static each => each.MayBeStale);
+            return isSure ? ConsensusStatus.Ok : await term.ConfirmAsync(key);
+        }
+
         var proposal = register.Propose(ballot);
         Invariants.Assert(term.Owns(proposal), "A proposer uses only the ballots of its own term.");
         Invariants.Assert(ballot > (found.Accepted?.Ballot ?? 0), "A proposal has a higher ballot than the state that it continues.");
         // INCR and then EXPIRE makes a short-lived key too.
         if (found.Accepted?.Content.ExpiresAt is null) range.Acceptor.Memory.Created(key, proposal.Content);
-        return await term.AcceptAsync(key, proposal, found.MetDamage);
+        var accept = term.AcceptAsync(key, proposal, found.MetDamage);
+        if (partition is null) return await accept;
+        return await partition.FollowAsync(key.Key, new KeyRound(found.Accepted, proposal, accept), register, intent);
     }
 
     private async Task RunAheadAsync(Register register, RegisterOperation operation, ScriptEffort effort, DateTimeOffset now)
@@ -310,6 +337,7 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
         {
             if (batch[i].Operation.Verdict is { } verdict) trial.Settle(verdict);
             if (!batch[i].Operation.TakesBallot()) continue;
+            if (Register.ChangesHead(batch[i].Operation)) return false;
             if (batch[i].Effort is null) trial.Apply(batch[i].Operation, paged: null, revision: 0, now: 0);
             else if (Register.AddsValue(batch[i].Operation)) return false;
         }

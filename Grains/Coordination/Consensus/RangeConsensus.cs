@@ -13,6 +13,9 @@ internal sealed record RangeConsensus(
 
     public Turns Turns { get; } = new();
 
+    /// <summary>For a proposer that must ask about a transaction. It keeps no state, so each range may have its own.</summary>
+    public Registers Registers => field ??= new(Peers, Links);
+
     /// <summary>For the replica's turns.</summary>
     public ValueTask<ConsensusReply> ServeAsync(ConsensusRequest request) =>
         request.Step == ConsensusStep.Propose ? new(ProposerOf(request.Key.Bucket).ProposeAsync(request)) : Acceptor.VoteAsync(request);

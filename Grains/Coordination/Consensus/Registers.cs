@@ -55,6 +55,7 @@ internal sealed partial class Registers(Peers peers, ConsensusCalls links)
         private readonly TimeSpan _timeout = deadline - peers.Time.GetUtcNow();
         private Dictionary<string, ConsensusStatus>? _refusals;
         private bool _mayBeDone;
+        private string? _separator;
 
         public long AfterTerm { get; init; }
 
@@ -63,13 +64,15 @@ internal sealed partial class Registers(Peers peers, ConsensusCalls links)
         private TimeSpan Left => _timeout - peers.Time.GetElapsedTime(_began);
 
         private bool IsRepeatable => operation.Id != 0 || !operation.TakesBallot()
-            || operation.Action is RegisterAction.Restore or RegisterAction.Copy or RegisterAction.Decide;
+            || operation.Action is RegisterAction.Restore or RegisterAction.Copy or RegisterAction.Decide
+            or RegisterAction.StoreEntry or RegisterAction.Release or RegisterAction.EndTrim;
 
         public async Task<RegisterResult> RunAsync()
         {
-            var range = KeySpace.RangeOf(key.Bucket, key.Key, peers.Ring.Snapshot.KeyRanges);
             for (var pause = Retry.First; ; pause = Retry.After(pause))
             {
+                _separator = peers.Catalog.SeparatorOf(key.Bucket);
+                var range = KeySpace.RangeOf(key, _separator, peers.Ring.Snapshot.KeyRanges);
                 var layout = peers.Ring.Snapshot.LayoutOf(range);
                 while (peers.Catalog.IsOutgrown(key.Bucket, n)) n++;
                 var hasHope = false;
@@ -145,10 +148,15 @@ internal sealed partial class Registers(Peers peers, ConsensusCalls links)
         private Task<ConsensusReply> AskAsync(string node, int range, long ringVersion, long now)
         {
             var (left, patience) = (Left, 2 * peers.Options.ReplicaTimeout);
+            if (operation.Partition is { Wait: > 0 and var wait }) patience += TimeSpan.FromMilliseconds(wait);
             // Later revisions must be higher than a restored one.
             var request = new ConsensusRequest(ConsensusStep.Propose, range, ringVersion, n, key, operation.Restored?.Ballot ?? AfterTerm)
             {
-                Operation = operation with { Deadline = now + (long)left.TotalMilliseconds },
+                Operation = operation with
+                {
+                    Deadline = now + (long)left.TotalMilliseconds,
+                    Partition = operation.Partition ?? (_separator is null ? null : new(_separator)),
+                },
             };
             // A prepare is not repeated, but its transaction can start again.
             var hasNextTry = IsRepeatable || operation.Action == RegisterAction.Prepare;
@@ -180,6 +188,8 @@ internal sealed partial class Registers(Peers peers, ConsensusCalls links)
                 new RequestError(KvErrorCode.PreconditionFailed, "The condition does not hold for the key's present version.").NotDone(),
             AnswerKind.NotANumber => RequestRules.Invalid("The value is not a whole number of 64 bits in decimal digits.").NotDone(),
             AnswerKind.Overflow => RequestRules.Invalid("The number would not fit in 64 bits.").NotDone(),
+            AnswerKind.TooManyTrims => new RequestError(
+                KvErrorCode.Overloaded, $"The partition has {PartitionHead.MaxTrims} trims that are not swept yet. Try later.").NotDone(),
             AnswerKind.KeyReused => RequestRules.KeyReused,
             AnswerKind.ReadOnly =>
                 ReplicationTable.ReadOnly with { Outcome = _mayBeDone ? FailureOutcome.Unknown : FailureOutcome.NotDone },

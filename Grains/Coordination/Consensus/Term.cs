@@ -34,6 +34,12 @@ internal sealed class Term
     private NameScan? _scan;
     private long _removals;
 
+    /// <summary>
+    /// The own replica held the same records as a quorum, when repair had copied so many to it. All later writes of the term reach it, so it
+    /// stays complete. But another copy may be a half-accepted write.
+    /// </summary>
+    private long _completeAtCopies = -1;
+
     public Term(ConsensusRequest prepare, RangeConsensus range)
     {
         (_range, _peers, _last) = (range, range.Peers, prepare.Ballot);
@@ -49,6 +55,9 @@ internal sealed class Term
     public long Ballot => _prepare.Ballot;
 
     public long RingVersion => _prepare.RingVersion;
+
+    /// <summary>Null for a bucket without partitions.</summary>
+    public TermPartitions? Partitions { get; init; }
 
     public bool IsWon { get; private set; }
 
@@ -99,7 +108,31 @@ internal sealed class Term
         CopyVersion = _peers.Replication.CopyOf(key.Bucket)?.Version ?? 0,
     }).Task;
 
-    public Task<ConsensusStatus> ConfirmAsync() => Begin(Step(ConsensusStep.Confirm, _prepare.Key)).Task;
+    public Task<ConsensusStatus> ConfirmAsync(ObjectKey key) => Begin(Step(ConsensusStep.Confirm, key)).Task;
+
+    /// <summary>
+    /// The names and digests that a quorum holds of some keys of a partition, the own replica's first. Once the own replica is known to
+    /// lack nothing, the others only confirm the term.
+    /// </summary>
+    public async Task<(ConsensusStatus Status, List<RowPage> Pages)> ListAsync(ObjectKey head, PartitionPart wanted)
+    {
+        var request = Step(ConsensusStep.Page, head) with { Operation = new(RegisterAction.Page) { Partition = wanted } };
+        var copies = _range.Acceptor.Copies;
+        if (_completeAtCopies == copies)
+        {
+            var (confirming, own) = (ConfirmAsync(head), await AskAsync(0, request));
+            var status = own.Status == ConsensusStatus.Ok ? await confirming : ConsensusStatus.NoQuorum;
+            if (status != ConsensusStatus.Ok) return (status, []);
+            if (copies == _range.Acceptor.Copies) return (status, [own.Answer!.Page!]);
+            copies = _range.Acceptor.Copies;
+        }
+
+        var round = Begin(request);
+        if (await round.Task is not ConsensusStatus.Ok and var failure) return (failure, []);
+        var answers = round.Answers!.OfType<RegisterAnswer>().ToList();
+        if (answers.TrueForAll(each => each.Revision == 1 && each.Number == answers[0].Number)) _completeAtCopies = copies;
+        return (ConsensusStatus.Ok, answers.ConvertAll(static each => each.Page!));
+    }
 
     /// <summary>Completes phase 1 for a key. It compares ballots, never hashes.</summary>
     /// <param name="key">The key.</param>
@@ -207,6 +240,9 @@ internal sealed class Term
 
         public Proposal? Highest { get; private set; }
 
+        /// <summary>For a page, by acceptor.</summary>
+        public RegisterAnswer?[]? Answers { get; } = request.Step == ConsensusStep.Page ? new RegisterAnswer?[quorums.Nodes.Length] : null;
+
         public bool IsMissingSomewhere { get; private set; }
 
         /// <summary>After a conflict, a retry is faster than a wait for the other acceptors.</summary>
@@ -216,13 +252,14 @@ internal sealed class Term
 
         /// <summary>On any thread. A bare yes to a round that is decided changes nothing, and is not worth a turn.</summary>
         public bool Needs(ConsensusReply reply) =>
-            !(Task.IsCompleted && reply.Status == ConsensusStatus.Ok && request.Step is ConsensusStep.Accept or ConsensusStep.Confirm);
+            !(Task.IsCompleted && reply.Status == ConsensusStatus.Ok && request.Step is not (ConsensusStep.Prepare or ConsensusStep.Query));
 
         public void Count(int acceptor, ConsensusReply reply)
         {
             if (reply.Status == ConsensusStatus.Ok)
             {
                 Yes |= 1 << acceptor;
+                Answers?[acceptor] = reply.Answer;
                 if (reply.Ballot == request.Known) Same |= 1 << acceptor;
                 IsMissingSomewhere |= reply.Ballot == 0;
                 Highest = CasPaxos.Highest(Highest, reply.Accepted);

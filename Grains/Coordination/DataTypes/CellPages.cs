@@ -78,7 +78,7 @@ internal sealed class CellPages(Peers peers, DataTarget target, string prefix, b
     {
         for (var pause = QuorumRead.Retry.First; ; pause = QuorumRead.Retry.After(pause))
         {
-            var range = KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, peers.Replicas.Ring.KeyRanges);
+            var range = target.RangeIn(peers.Replicas.Ring);
             var replicas = Replicas = new RangeReplicas(peers, range, target.Bucket.N, target.R, target.IsSloppy, target.Deadline)
             {
                 NeedsWitnesses = target.NeedsWitnesses,

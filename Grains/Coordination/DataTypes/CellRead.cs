@@ -90,7 +90,7 @@ internal sealed class CellRead(QuorumReader reader, DataTarget target, int maxBy
     private void Compare(IReadOnlyDictionary<string, VersionSet> written)
     {
         if (written.Count == 0) return;
-        var range = KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, reader.Peers.Replicas.Ring.KeyRanges);
+        var range = target.RangeIn(reader.Peers.Replicas.Ring);
         foreach (var (path, set) in written)
         {
             var digest = RecordCodec.DigestOf(range, target.CellAt(path), set);

@@ -1,3 +1,5 @@
+using OrleansKv.Topology.Ring;
+
 namespace OrleansKv.Coordination.Quorums;
 
 /// <summary>A value, and how a request for it is to be run.</summary>
@@ -23,6 +25,10 @@ internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool I
 
     public bool IsPlain => !IsLinearizable && Bucket.Type is null;
 
+    public UInt128 Position() => KeySpace.PositionOf(Key, Bucket.PartitionBy);
+
+    public int RangeIn(RingSnapshot ring) => KeySpace.RangeOf(Position(), ring.KeyRanges);
+
     /// <summary>How many replicas a read needs.</summary>
     public NeededReplicas R => NeededReplicas.Of(Bucket.R, Bucket.N);
 
@@ -36,8 +42,9 @@ internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool I
     /// <summary>True if the node has heard of another kind of the bucket since the request began.</summary>
     public bool IsOutdated(NodeCatalog catalog) => IsFenced(catalog) || catalog.KindVersionOf(Key.Bucket) > KindVersion;
 
-    /// <summary>True if that kind has no plain values, and the request is for one.</summary>
-    public bool IsFenced(NodeCatalog catalog) => IsPlain && catalog.Find(Key.Bucket)?.IsFenced() == true;
+    /// <summary>True if the request is for a plain value, and that kind has none, or places them by another separator.</summary>
+    public bool IsFenced(NodeCatalog catalog) =>
+        IsPlain && catalog.Find(Key.Bucket) is { } entry && (entry.IsFenced() || entry.Properties?.PartitionBy != Bucket.PartitionBy);
 
     /// <summary>False for the reply of a replica that knows the bucket as another kind.</summary>
     public bool Fits(ReadReply reply) =>

@@ -68,6 +68,13 @@ internal sealed record Peers(
             Admission?.Slow.NoteReplica(key, since, node, CallsTo(node).DiskLatency);
     }
 
+    /// <summary>Counts a client's request for a key, or for a head, toward the hot partitions.</summary>
+    public void NoteRequest(ObjectKey key, BucketProperties bucket)
+    {
+        if (bucket.PartitionBy is { } separator)
+            Admission?.Partitions.Note(key with { Key = PartitionNames.PartitionOf(key.Key, separator).ToString() });
+    }
+
     /// <summary>True for a node that was away a moment ago, has restarted or has refuted a suspicion.</summary>
     public bool MayLag(ReplicaReference home) =>
         home.Calls.MayLag(Time, Nodes.AddressOf(home.Node), Members.Current.Find(home.Node)?.Record.Incarnation ?? 0);
@@ -93,6 +100,9 @@ internal sealed record Peers(
             return table!;
         }
     }
+
+    /// <summary>A key's range, by this node's catalog.</summary>
+    public int RangeOf(ObjectKey key) => KeySpace.RangeOf(key, Catalog.SeparatorOf(key.Bucket), Ring.Snapshot.KeyRanges);
 
     /// <summary>This node's replica of a range.</summary>
     public ReplicaReference Own(int range) => _own.GetOrAdd(range, static (range, peers) => peers.ReplicaOf(range, peers.Node), this);

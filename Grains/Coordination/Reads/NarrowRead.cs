@@ -10,7 +10,7 @@ namespace OrleansKv.Coordination.Reads;
 internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
 {
     private readonly Peers _peers = reader.Peers;
-    private readonly UInt128 _position = KeySpace.PositionOf(target.Key.Bucket, target.Key.Key);
+    private readonly UInt128 _position = target.Position();
 
     /// <summary>Null for a replica that has not answered, or whose answer does not count. This node's own is the first.</summary>
     private ReadReply?[] _replies = [];

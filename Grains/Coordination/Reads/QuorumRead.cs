@@ -51,7 +51,7 @@ internal sealed partial class QuorumRead
     {
         var peers = reader.Peers;
         var (table, key, isSloppy) = (peers.Replicas, target.Key, target.IsSloppy);
-        _position = KeySpace.PositionOf(key.Bucket, key.Key);
+        _position = target.Position();
         var range = KeySpace.RangeOf(_position, table.Ring.KeyRanges);
         (_reader, _peers) = (reader, peers);
         _target = target;
@@ -213,7 +213,7 @@ internal sealed partial class QuorumRead
     {
         if (target.Bucket.Consistency == Consistency.Strong) return [];
         var table = peers.Replicas;
-        var homes = table.HomeReplicas(KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, table.Ring.KeyRanges), target.Bucket.N);
+        var homes = table.HomeReplicas(target.RangeIn(table.Ring), target.Bucket.N);
         var minters = new List<ReplicaReference>(homes.Length);
         foreach (var role in (ReadOnlySpan<RoleRank>)[RoleRank.Holds, RoleRank.Far, RoleRank.Yields, RoleRank.Resigned])
         {

@@ -85,7 +85,8 @@ internal sealed class SnapshotReads(Peers peers, ConsensusCalls links, LearnerRe
         foreach (var (i, (key, bucket, _, _)) in targets.Index())
         {
             var range = KeySpace.RangeOf(key.Bucket, key.Key, table.Ring.KeyRanges);
-            if (table.Ring.Moves(range)) return null;
+            // Only the proposer knows what a trim has taken.
+            if (table.Ring.Moves(range) || bucket.PartitionBy is not null) return null;
             homesOf[i] = table.HomeReplicas(range, bucket.N);
             var step = i < read.Length ? ConsensusStep.Learn : ConsensusStep.Confirm;
             reads[i] = new ConsensusRequest(step, range, table.Ring.VersionOf(range), bucket.N, key);

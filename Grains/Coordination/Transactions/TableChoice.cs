@@ -36,5 +36,5 @@ internal sealed class TableChoice(Peers peers, ConsensusCalls links)
         return null;
     }
 
-    private int RangeOf(ObjectKey key) => KeySpace.RangeOf(key.Bucket, key.Key, peers.Ring.Snapshot.KeyRanges);
+    private int RangeOf(ObjectKey key) => peers.RangeOf(key);
 }

@@ -67,7 +67,7 @@ internal sealed class Evictor(Peers peers, BucketLookup lookup, Registers regist
     /// <summary>The write gets the timestamp just after the value's, like a touch. So it loses to any write that it has not seen.</summary>
     private async Task<(bool IsGone, RequestError? Error)> EvictPlainAsync(DataTarget target, DateTimeOffset end)
     {
-        var range = KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, peers.Ring.Snapshot.KeyRanges);
+        var range = target.RangeIn(peers.Ring.Snapshot);
         var held = (await peers.Own(range).ReadDigestAsync(target.Key, peers.Ring.Snapshot.VersionOf(range))).Set;
         if (held is null || !(held.EndsAt() <= end)) return default;
         var unchanged = VersionSetTag.Of(held, peers.Time.GetUtcNow()) is { } tag ? new(MustBeAbsent: false, [tag]) : BulkPut.Absent;

@@ -26,7 +26,8 @@ internal sealed class NodeUsageGrain(
 
     /// <summary>What users see of a stored bucket: no tombstones, and whole values in place of their cells.</summary>
     public static (long Keys, long Bytes) LiveOf(string stored, BucketTotals totals) =>
-        (CellNames.IsBucket(stored) ? totals.Values : totals.Keys - totals.Tombstones, totals.Bytes - totals.TombstoneBytes);
+        (CellNames.IsBucket(stored) ? totals.Values : totals.Keys - totals.Tombstones - totals.Heads,
+            totals.Bytes - totals.TombstoneBytes);
 
     /// <exception cref="IOException">The index cannot be read.</exception>
     public async ValueTask<RangeSums> SumAsync(ImmutableArray<string> buckets, int n, ImmutableArray<int> ranges)

@@ -42,7 +42,7 @@ internal sealed class SoonestKeys(string bucket, KeyTraits queue)
         var (found, bytes, rows, horizon) = (ImmutableArray.CreateBuilder<ExpiringKey>(), 0L, 0, long.MaxValue);
         foreach (var key in byEnd)
         {
-            var isValue = key.Key.Bucket == bucket && !key.Is(KeyTraits.Tombstone);
+            var isValue = key.Key.Bucket == bucket && !key.Is(KeyTraits.Tombstone) && !PartitionNames.IsHead(key.Key.Key);
             // A transaction that holds a key may itself be waiting for room. The key can go later, so the offer is not complete.
             if (isValue && key.Is(KeyTraits.Intent))
             {

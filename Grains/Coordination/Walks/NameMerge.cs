@@ -15,14 +15,14 @@ internal static class NameMerge
     private static readonly PageMerge<HeldName> Merge = new(static key => key.Name, static (one, other) => one.Digest == other.Digest);
 
     /// <summary>The first <paramref name="max"/> keys up to the bound, in order, and whether the range has no more.</summary>
-    public static List<FoundName> Of(IEnumerable<HeldNames> answers, int max, out bool isLast)
+    public static List<FoundName> Of(IEnumerable<HeldNames> answers, int max, out bool isLast, IComparer<string>? order = null)
     {
         var pages = answers.Select(static answer => new SortedPage<HeldName>(HeldName.Unpack(answer.Keys.AsSpan()), answer.IsLast));
-        var (keys, bound) = Merge.Of([.. pages]);
+        var (keys, bound) = Merge.Of([.. pages], order);
         isLast = bound is null && keys.Count <= max;
         return
         [
-            .. keys.Values.OrderBy(static key => key.Copy.Name, StringComparer.Ordinal).Take(max)
+            .. keys.Values.OrderBy(static key => key.Copy.Name, order ?? StringComparer.Ordinal).Take(max)
                 .Select(static key => new FoundName(key.Copy.Name, key.IsSame && !RecordDigest.MayEnd(key.Copy.Digest), key.IsSame)),
         ];
     }

@@ -100,16 +100,23 @@ internal sealed class RangeReplicas(Peers peers, int range, int n, NeededReplica
 
     /// <summary>Lists the names of a bucket after a cursor's name, with those that only fallbacks hold.</summary>
     /// <remarks><paramref name="isGrouped"/>: whether the bucket holds cells, of which one stands for each value.</remarks>
-    public Task ListNamesAsync(string bucket, string prefix, string? after, int max, bool isGrouped) => ListAsync(
-        new(bucket, prefix, isGrouped && after is not null ? CellNames.EndOf(after) : after, max, RingVersion, isGrouped),
+    public Task ListNamesAsync(string bucket, string prefix, string? after, int max, bool isGrouped, bool withHeads = false) => ListAsync(
+        new(bucket, prefix, isGrouped && after is not null ? CellNames.EndOf(after) : after, max, RingVersion, isGrouped)
+        {
+            WithHeads = withHeads,
+        },
         asksFallbacks: true);
 
     /// <summary>Whether a replica has had intents settled. The first page that says so must be asked for again.</summary>
     public bool MetIntents => Answers.Exists(static answer => answer.Names.MetIntents);
 
     /// <summary>Merges the answers, as <see cref="NameMerge.Of"/> does.</summary>
-    public List<FoundName> MergeNames(int max, out bool isLast) =>
-        NameMerge.Of(Answers.Select(static answer => answer.Names), max, out isLast);
+    public List<FoundName> MergeNames(int max, out bool isLast, IComparer<string>? order = null) =>
+        NameMerge.Of(Answers.Select(static answer => answer.Names), max, out isLast, order);
+
+    /// <summary>Whether a trim that is not swept yet may have taken a key.</summary>
+    public bool MayBeTrimmed(string key) =>
+        Answers.Exists(answer => answer.Names.TrimmedHeads?.Any(head => PartitionNames.MayBelongTo(key, head)) == true);
 
     /// <summary>Asks the replicas, and waits until a quorum has answered, or each has answered, failed or timed out.</summary>
     /// <param name="request">What is wanted. Fallbacks always list tombstones too, because the home replicas may lack them.</param>

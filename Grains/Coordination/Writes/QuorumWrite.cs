@@ -60,7 +60,7 @@ internal sealed class QuorumWrite
     public QuorumWrite(QuorumWriter writer, DataTarget target, WriteIntent intent, WritePolicy policy)
     {
         var (table, n) = (writer.Peers.Replicas, target.Bucket.N);
-        _range = KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, table.Ring.KeyRanges);
+        _range = target.RangeIn(table.Ring);
         _ringVersion = table.Ring.VersionOf(_range);
         (_writer, _intent, _policy, _peers, _target, _table) = (writer, intent, policy, writer.Peers, target, table);
         var other = table.Ring.LayoutOf(_range).OtherSide(target.Key.Bucket, target.Bucket);

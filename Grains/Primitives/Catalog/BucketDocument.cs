@@ -14,14 +14,15 @@ internal sealed partial record BucketDocument(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsDropped = false,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool Changes = false,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? Quota = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool Evict = false)
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool Evict = false,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? PartitionBy = null)
 {
     public static ImmutableArray<byte> Write(BucketProperties properties)
     {
         var ttl = (long?)properties.Ttl?.TotalMilliseconds;
         var document = new BucketDocument(
             properties.N, properties.R.ToString(), properties.W.ToString(), properties.Conflict, properties.Consistency, ttl,
-            properties.Type, properties.IsDropped, properties.Changes, properties.QuotaBytes, properties.Evicts);
+            properties.Type, properties.IsDropped, properties.Changes, properties.QuotaBytes, properties.Evicts, properties.PartitionBy);
         return ImmutableCollectionsMarshal.AsImmutableArray(JsonSerializer.SerializeToUtf8Bytes(document, Json.Default.BucketDocument));
     }
 
@@ -39,6 +40,7 @@ internal sealed partial record BucketDocument(
                 Changes = document.Changes,
                 QuotaBytes = document.Quota,
                 Evicts = document.Evict,
+                PartitionBy = document.PartitionBy,
             }
             : throw new JsonException("The stored bucket properties are not readable.");
     }

@@ -52,7 +52,7 @@ internal sealed record CatalogChange
     public static int LevelSetBy(CatalogRecord? record) => record is null ? 0 : Read(record).Max(static change => change.Level) ?? 0;
 }
 
-/// <summary>A bucket in the catalog. An entry without properties and reservation is removed.</summary>
+/// <summary>A bucket in the catalog. An entry without properties and reservation is removed, unless it was partitioned.</summary>
 /// <param name="Name">The bucket.</param>
 /// <param name="Properties">Null for the defaults.</param>
 /// <param name="Written">A hybrid timestamp. It orders the properties against drops, feeds and backups.</param>
@@ -75,6 +75,9 @@ internal sealed record BucketEntry(string Name, BucketProperties? Properties = n
 
     /// <summary>What the finished raises have left; null if there was none.</summary>
     public PastRaises? Raised { get; init; }
+
+    /// <summary>Whether it has ever had a separator. A node that was away may then place its keys by another one.</summary>
+    public bool WasPartitioned { get; init; }
 
     /// <summary>True if plain values do not belong in the bucket.</summary>
     public bool IsFenced() => Properties is { Consistency: Consistency.Linearizable } or { Type: not null };

@@ -37,15 +37,15 @@ internal static class CatalogRules
         last is not null && (last.Version > 1 || CatalogState.Empty.Apply(last).Level != FeatureLevel.BeforeCatalog);
 
     /// <summary>What says where and how keys are stored. It changes only while a bucket has none, except that N can rise.</summary>
-    public static (int N, DataType? Type, bool IsLinearizable) Kind(this BucketProperties bucket) =>
-        (bucket.N, bucket.Type, bucket.Consistency == Consistency.Linearizable);
+    public static (int N, DataType? Type, bool IsLinearizable, string? PartitionBy) Kind(this BucketProperties bucket) =>
+        (bucket.N, bucket.Type, bucket.Consistency == Consistency.Linearizable, bucket.PartitionBy);
 
     /// <summary>Sets properties if the entry is still as seen. A change of kind only reserves the bucket.</summary>
     public static Ruling SetBucket(this CatalogState state, BucketEntry seen, BucketProperties former, BucketProperties wanted, long now)
     {
         if (state.EntryOf(seen.Name) != seen || seen.ReservedFor is not null) return Raced;
         if (seen.Raise is { } raise && !raise.Allows(former, wanted)) return raise.Refusal();
-        if (former.Kind().IsLinearizable && former.Kind() != wanted.Kind())
+        if (former.Kind().IsLinearizable && former.Kind() != (wanted with { PartitionBy = former.PartitionBy }).Kind())
         {
             return new RequestError(
                 KvErrorCode.BucketInUse,
@@ -79,8 +79,16 @@ internal static class CatalogRules
             let entry = state.EntryOf(drop.Bucket)
             where entry.Properties is not null && new HybridTimestamp(entry.Written).UnixMilliseconds <= drop.Cutoff
             let left = entry.Properties!.Kind().IsLinearizable ? entry.Properties!.AfterDrop() : null
-            select entry with { Properties = left, Written = DeletionTable.After(drop.Cutoff).Value };
+            select (left is null ? WithoutPartitions(entry) : entry) with
+            {
+                Properties = left,
+                Written = DeletionTable.After(drop.Cutoff).Value,
+            };
         return new CatalogChange { Deletions = fresh, Buckets = [.. dropped] };
+
+        // Such an entry stays, so that replicas refuse a coordinator which still places keys by the separator.
+        BucketEntry WithoutPartitions(BucketEntry entry) =>
+            entry.WasPartitioned ? entry with { KindSince = state.Version + 1, Raise = null, Raised = null } : entry;
     }
 
     /// <summary>Notes that all nodes have swept their stores for these deletions.</summary>
@@ -170,7 +178,8 @@ internal static class CatalogRules
     {
         var drops = state.Deletions.Values.Where(each => each.Bucket == entry.Name && each.Scope == DeletionScope.Bucket);
         var written = drops.Select(static each => DeletionTable.After(each.Cutoff).Value).Append(entry.Written + 1).Append(now).Max();
-        return entry with { Properties = properties, Written = written };
+        var wasPartitioned = entry.WasPartitioned || properties.PartitionBy is not null;
+        return entry with { Properties = properties, Written = written, WasPartitioned = wasPartitioned };
     }
 
     public static CatalogChange Of(BucketEntry entry) => new() { Buckets = [entry] };

@@ -66,7 +66,9 @@ internal sealed record CatalogState
         {
             Level = change.Level ?? Level,
             Branch = change.Branch ?? Branch,
-            Buckets = Set(Buckets, change.Buckets, static each => each.Name, static each => (each.Properties ?? each.ReservedFor) is null),
+            Buckets = Set(
+                Buckets, change.Buckets, static each => each.Name,
+                static each => each is { Properties: null, ReservedFor: null, WasPartitioned: false }),
             Keys = Set(Keys, change.Keys, static each => each.Id).RemoveRange(change.ForgottenKeys),
             Members = Set(Members, change.Members, static each => each.Node, static each => each.Fingerprint is null),
             Deletions = Set(Deletions, deletions, static each => each.Id, each => each.KnownSince() <= upTo),

@@ -77,6 +77,9 @@ internal sealed class NodeCatalog(DeletionTable deletions, ReplicationTable repl
 
     public BucketEntry? Find(string bucket) => State.Buckets.TryGetValue(bucket, out var entry) ? entry : null;
 
+    /// <summary>Null for a bucket without partitions.</summary>
+    public string? SeparatorOf(string bucket) => Find(bucket)?.Properties?.PartitionBy;
+
     /// <summary>The properties that somebody has given a bucket; null if it has the defaults.</summary>
     public WrittenBucket? FindWritten(string bucket) =>
         Find(bucket) is { Properties: { } properties } entry ? new(bucket, properties, new(entry.Written)) : null;

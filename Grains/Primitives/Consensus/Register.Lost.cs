@@ -30,6 +30,7 @@ internal sealed partial class Register
             && KeyCommands.Run(Value, [first], CommandContext with { Now = now }).IsChanged,
         { Part: { } part } =>
             operation.Action == RegisterAction.Commands && part is { Stamp: null, Steps: [var step, ..] } && Replaces(step, now),
-        _ => operation.Action is RegisterAction.Put or RegisterAction.Delete or RegisterAction.Restore or RegisterAction.Copy,
+        _ => operation.Action is RegisterAction.Put or RegisterAction.Delete or RegisterAction.Restore or RegisterAction.Copy
+            or RegisterAction.StoreEntry or RegisterAction.Trim,
     };
 }

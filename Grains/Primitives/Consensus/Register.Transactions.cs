@@ -11,6 +11,9 @@ internal sealed partial class Register
     /// <summary>Decoded once for a batch, and encoded when that is proposed.</summary>
     private TransactionTable? _table;
 
+    /// <summary>The verdict that has ended an intent; null if none has.</summary>
+    public Verdict? Settled { get; private set; }
+
     /// <summary>Whether a command of a key's steps has met one of the <see cref="LimitErrors"/>, which forbids a commit.</summary>
     public static bool MetLimit(RegisterAnswer? answer)
     {
@@ -21,12 +24,13 @@ internal sealed partial class Register
 
     /// <summary>The transaction that an operation must wait for; null for none.</summary>
     public TransactionId? HolderAgainst(RegisterOperation operation, DateTimeOffset now) =>
-        Notes.Intent is { } intent && intent.Blocks(operation, IsCutOff || _content.HasExpired(now)) ? intent.Owner : null;
+        Notes.Intent is { } intent && intent.Blocks(operation, IsCutOff || IsTrimmed || _content.HasExpired(now)) ? intent.Owner : null;
 
     /// <summary>Ends the intent if it is that transaction's. It checks nothing, since a commit is final.</summary>
     public void Settle(Verdict verdict)
     {
         if (Notes.Intent is not { } intent || intent.Owner != verdict.Id) return;
+        Settled = verdict;
         if (verdict.IsCommitted && intent.Staged is { } staged) Take(staged);
         Notes.Intent = null;
         Changes++;
@@ -43,7 +47,9 @@ internal sealed partial class Register
     {
         if (part.Stamp is { } stamp && HasChangedSince(stamp)) return new(AnswerKind.Outdated);
         // Its writes would count as deleted by a range delete whose effect it has seen.
-        if (part.Owner is not null && part.Written <= cutoff) return new(AnswerKind.Outdated, Number: cutoff);
+        // A trim would take the writes that it has prepared before, and leave this one.
+        if (part.Owner is not null && Math.Max(cutoff, Cover.Time) is var latest && part.Written <= latest)
+            return new(AnswerKind.Outdated, Number: latest);
         var copy = new Register(accepted: null, Notes.Horizon) { CommandContext = CommandContext };
         (copy._content, copy._written, copy.Notes.Revision) = (_content, _written, Notes.Revision);
         var staged = Notes.Intent?.Staged;

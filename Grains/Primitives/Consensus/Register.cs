@@ -56,15 +56,17 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
     public static bool AddsValue(RegisterOperation operation) => operation.Commands is { } batch
         ? KeyCommands.MayGrow(batch.ToArrays())
         : operation.Part?.Steps.Any(AddsValue)
-            ?? operation.Action is RegisterAction.Put or RegisterAction.Increment or RegisterAction.Touch;
+            ?? operation.Action is RegisterAction.Put or RegisterAction.Increment or RegisterAction.Touch or RegisterAction.Append;
 
-    /// <summary>Expiry and the cutoff are changes too. Otherwise another proposer could show the value again.</summary>
+    /// <summary>Expiry, the cutoff and a trim are changes too. Otherwise another proposer could show the value again.</summary>
     public void Expire(DateTimeOffset now)
     {
         // The owner of an intent relies on the value that it saw.
         if (Notes.Intent is not null) return;
         // Without a revision, as after reaping, so that a backup can be restored.
         if (IsCutOff) Set(RegisterRecords.Nothing, revision: 0, now.ToUnixTimeMilliseconds());
+        // The next revision is at most this proposal's ballot. So no later round gives it, and a link takes it for a delete.
+        if (IsTrimmed) Evict(Notes.Revision + 1, now.ToUnixTimeMilliseconds());
         if (!_content.HasExpired(now)) return;
         // No client has written, so a later record of a backup may still replace it.
         var restoredFrom = Notes.RestoredFrom;
@@ -96,6 +98,7 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
     public Proposal Propose(long ballot)
     {
         if (Changes > 0) Notes.NoteChange(ballot);
+        WriteHead();
         return new Proposal(ballot, _written, _table?.Write() ?? _content, Notes.Write());
     }
 
@@ -109,6 +112,12 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
     {
         var crc = BitOperations.Crc32C(operation.Content?.Checksum ?? 0, (ulong)operation.Amount);
         crc = BitOperations.Crc32C(crc, (uint)operation.Action);
+        if (operation.Partition is { } part && ChangesHead(operation))
+        {
+            crc = part.Values.Aggregate(crc, static (sum, value) => BitOperations.Crc32C(sum, value.Checksum));
+            crc = Crc32C.Append(BitOperations.Crc32C(crc, (ulong)(part.Expect ?? -1)), Encoding.UTF8.GetBytes(part.Keys?.To ?? ""));
+        }
+
         return operation.Condition is not { } condition ? crc : Crc32C.Append(
             crc, Encoding.UTF8.GetBytes($"{condition.MustBeAbsent} {string.Join(' ', condition.ETags.IsDefault ? [] : condition.ETags)}"));
     }
@@ -123,6 +132,8 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
 
     private RegisterAnswer Change(RegisterOperation operation, long revision, long now)
     {
+        if (ChangesHead(operation)) return ChangeHead(operation, revision, now);
+        WriteHead();
         if (operation.Commands is { } batch) return Run(batch, revision, now);
         if (operation.Part is { } part) return RunPart(part, operation.Action, revision, now);
         var exists = !_content.IsTombstone;
@@ -136,6 +147,7 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
             RegisterAction.Increment => Increment(operation.Amount, expiry is null ? null : _content.ExpiresAt ?? expiry, revision, now),
             RegisterAction.Restore => Restore(operation.Restored!),
             RegisterAction.Copy => Copy(operation.Restored!, operation.CopySince, replaces: operation.Amount, now),
+            RegisterAction.StoreEntry => StoreEntry(operation.Restored!, isCopy: operation.Amount == 1),
             RegisterAction.Decide => ChangeTable(operation.Table!, revision, now),
             RegisterAction.Settle => Done,
             RegisterAction.FindIntent => Notes.Intent?.Owner.Number == operation.Amount ? Done : Missing,
@@ -247,7 +259,7 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
     {
         if (cutoff > 0) now = Math.Max(now, cutoff + 1);
         (_content, _written, Notes.Revision, Notes.RestoredFrom) = (content, TimeOf(now), revision, 0);
-        IsLost = false;
+        (IsLost, _head) = (false, null);
         Changes++;
         return new RegisterAnswer(AnswerKind.Done, revision);
     }

@@ -36,9 +36,14 @@ internal sealed class DeletionTable
     public static string OwnerOf(ObjectKey key) => key.Bucket == PropertiesBucket ? key.Key : CellNames.OwnerOf(key.Bucket);
 
     /// <summary>Whether a deletion of the key's owner covers it.</summary>
-    public static bool Covers(Deletion deletion, ObjectKey key) => key.Bucket == PropertiesBucket
-        ? deletion.Scope == DeletionScope.Bucket
-        : (CellNames.IsBucket(key.Bucket) ? CellNames.ValueOf(key.Key) : key.Key).StartsWith(deletion.Prefix, StringComparison.Ordinal);
+    /// <remarks>Only a drop takes the heads of partitions, so that no number is used twice.</remarks>
+    public static bool Covers(Deletion deletion, ObjectKey key)
+    {
+        if (key.Bucket == PropertiesBucket || PartitionNames.IsHead(key.Key)) return deletion.Scope == DeletionScope.Bucket;
+        var name = CellNames.IsBucket(key.Bucket) ? CellNames.ValueOf(key.Key) : key.Key;
+        return (name.StartsWith(deletion.Prefix, StringComparison.Ordinal) || key.Key == deletion.Partition)
+            && (deletion.To is null || Utf8Order.Of(name, deletion.To) < 0);
+    }
 
     public void Learn(ImmutableArray<Deletion> news, long forgottenUpTo = 0)
     {

@@ -21,6 +21,7 @@ internal static class BucketRules
         if (!Enum.IsDefined(properties.Consistency)) return "consistency must be 'eventual', 'strong' or 'linearizable'.";
         if (properties is { Consistency: Consistency.Linearizable, Conflict: ConflictPolicy.Merge })
             return "a linearizable bucket has no concurrent versions, so it cannot have conflict 'merge' or a type.";
+        if (properties.PartitionBy is { } separator && CheckSeparator(separator, properties) is { } badSeparator) return badSeparator;
         if (properties.QuotaBytes < 1) return $"quota must be at least 1 byte; it is {properties.QuotaBytes}.";
         if (properties is { Evicts: true, QuotaBytes: null }) return "evict needs a quota.";
         if (properties is { Evicts: true, Conflict: ConflictPolicy.Merge }) return "a bucket with conflict 'merge' or a type cannot evict.";
@@ -48,6 +49,13 @@ internal static class BucketRules
         r.Kind == QuorumKind.Count && r.Count > nodes ? $"r must not exceed the cluster's {nodes} nodes; it is {r}."
         : w.Kind == QuorumKind.Count && w.Count > nodes ? $"w must not exceed the cluster's {nodes} nodes; it is {w}."
         : null;
+
+    private static string? CheckSeparator(string separator, BucketProperties properties)
+    {
+        if (separator.Length is 0 or > PartitionNames.MaxSeparatorLength || separator.AsSpan().ContainsAnyExceptInRange(' ', '~'))
+            return $"partitionBy must be 1 to {PartitionNames.MaxSeparatorLength} printable ASCII characters, such as \"/\".";
+        return properties.Type is null ? null : "a bucket with a type cannot have partitions.";
+    }
 
     private static string? CheckType(DataType type, BucketProperties properties)
     {

@@ -124,6 +124,8 @@ public sealed record CoordinationOptions
         OptionRange.Check(MaxFeatureLevel, FeatureLevel.BeforeCatalog, FeatureLevel.Latest);
         if (BucketRules.Check(DefaultBucket, int.MaxValue, MaxTtl) is { } reason)
             throw new ArgumentOutOfRangeException(nameof(DefaultBucket), reason);
+        if (DefaultBucket.PartitionBy is not null)
+            throw new ArgumentOutOfRangeException(nameof(DefaultBucket), "Each bucket is partitioned by itself, not by default.");
         if (DefaultBucket.Evicts)
             throw new ArgumentOutOfRangeException(nameof(DefaultBucket), "Each bucket is made to evict by itself, not by default.");
         if (DefaultBucket.Consistency == Consistency.Linearizable)

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using OrleansKv.Listing;
 
@@ -8,6 +9,8 @@ internal static class RequestRules
 {
     public const int MaxBucketLength = 64;
     public const int MaxKeyBytes = 1024;
+    public const string NoPartitions = "The bucket has no partitions. Give an empty bucket the property partitionBy, such as \"/\".";
+
     private const int MaxIdLength = 64;
 
     /// <summary>Throws where text or bytes are not valid, instead of replacing a part of them.</summary>
@@ -28,13 +31,16 @@ internal static class RequestRules
         return null;
     }
 
-    public static RequestError? CheckContent(PutRequest request, CoordinationOptions options)
+    public static RequestError? CheckContent(PutRequest request, CoordinationOptions options) =>
+        CheckContent(request.Value, request.ContentType, options)
+        ?? (request.Ttl is { } ttl && ttl != KeptTtl.Value ? CheckTtl(ttl, options) : null);
+
+    public static RequestError? CheckContent(ImmutableArray<byte> value, string? type, CoordinationOptions options)
     {
-        if (request.Value.IsDefault) return Invalid("There is no value.");
-        if (request.Value.Length > options.MaxValueBytes)
-            return new RequestError(KvErrorCode.ValueTooLarge, $"The value has {request.Value.Length} bytes; {options.MaxValueBytes} is the limit.");
-        if (request.Ttl is { } ttl && ttl != KeptTtl.Value && CheckTtl(ttl, options) is { } badTtl) return badTtl;
-        if (request.ContentType is not { } type) return null;
+        if (value.IsDefault) return Invalid("There is no value.");
+        if (value.Length > options.MaxValueBytes)
+            return new RequestError(KvErrorCode.ValueTooLarge, $"The value has {value.Length} bytes; {options.MaxValueBytes} is the limit.");
+        if (type is null) return null;
         if (type.Length > options.MaxContentTypeLength)
             return Invalid($"The media type has {type.Length} characters; {options.MaxContentTypeLength} is the limit.");
         foreach (var c in type)
@@ -64,8 +70,24 @@ internal static class RequestRules
 
     public static RequestError Invalid(string detail) => new(KvErrorCode.InvalidArgument, detail);
 
-    private static RequestError? CheckKey(string? key) =>
-        string.IsNullOrEmpty(key) ? Invalid("The key is empty.") : CheckLength(key, "key");
+    /// <summary>Checks the name of a partition, and the key at which a trim of it ends.</summary>
+    public static RequestError? CheckPartition(string? partition, string separator, string? to = null)
+    {
+        if (string.IsNullOrEmpty(partition)) return Invalid("The partition is empty.");
+        if ((CheckKey(partition, "partition") ?? (to is null ? null : CheckLength(to, "key in 'to'"))) is { } badName) return badName;
+        if (Encoding.UTF8.GetByteCount(partition) > PartitionNames.MaxPartitionBytes)
+            return Invalid($"The partition has more than {PartitionNames.MaxPartitionBytes} bytes as UTF-8, which is the limit.");
+        if (PartitionNames.PartitionOf(partition + separator, separator).Length != partition.Length)
+            return Invalid($"A partition ends at the first '{separator}'. Name it without that.");
+        return to?.StartsWith(partition + separator, StringComparison.Ordinal) == false
+            ? Invalid($"'to' must be a whole key of the partition: its name, '{separator}', and the rest.")
+            : null;
+    }
+
+    private static RequestError? CheckKey(string? key, string name = "key") =>
+        string.IsNullOrEmpty(key) ? Invalid("The key is empty.")
+        : PartitionNames.IsHead(key) ? Invalid($"The {name} begins with U+0000 U+FFFF 'head' U+0000, which the store keeps for itself.")
+        : CheckLength(key, name);
 
     /// <summary>Checks a key, or what keys begin with.</summary>
     public static RequestError? CheckLength(string key, string name)

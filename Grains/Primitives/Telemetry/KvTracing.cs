@@ -41,6 +41,13 @@ internal sealed record KvOperation(string Name)
     /// <summary>An operation on a value of a data type.</summary>
     public static KvOperation Update { get; } = new("update");
 
+    public static KvOperation Append { get; } = new("append");
+
+    public static KvOperation Trim { get; } = new("trim");
+
+    /// <summary>A page of a partition.</summary>
+    public static KvOperation Range { get; } = new("range");
+
     /// <summary>Redis commands for one key.</summary>
     public static KvOperation Redis { get; } = new("redis");
 

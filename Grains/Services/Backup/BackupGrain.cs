@@ -69,13 +69,22 @@ internal sealed class BackupGrain(
         {
             { Step: HistoryStep.Keep } => await history.KeepAsync(request.IsRepository),
             { Step: HistoryStep.Read, Cursor: null } => await history.StartAsync(request.IsRepository),
-            { Step: HistoryStep.Read, Cursor: { } cursor } => await history.ReadAsync(cursor, request.Cut, request.IsRepository),
+            { Step: HistoryStep.Read, Cursor: { } cursor } =>
+                WithSeparators(await history.ReadAsync(cursor, request.Cut, request.IsRepository)),
             { Step: HistoryStep.Cut } => await cuts.CutAsync(request, SourceOf),
             { Step: HistoryStep.End, Cut: { } cut } => cuts.End(cut),
             { Step: HistoryStep.Complete } =>
                 await CompleteAsync(request.Cluster, request.Began) is { } error ? HistoryReply.Of(error) : new(HistoryStatus.Ok),
             _ => HistoryReply.Of(RequestRules.Invalid("The step must be 'Keep', 'Read', 'Cut', 'Complete', or 'End' with a cut.")),
         };
+
+    private HistoryReply WithSeparators(HistoryReply reply)
+    {
+        var separators = new Dictionary<string, string>();
+        foreach (var key in reply.Keys ?? [])
+            if (peers.Catalog.SeparatorOf(key.Bucket) is { } separator) separators[key.Bucket] = separator;
+        return separators.Count == 0 ? reply : reply with { Separators = separators };
+    }
 
     private BackupSource SourceOf(CatalogState state, DateTimeOffset now)
     {
@@ -88,8 +97,7 @@ internal sealed class BackupGrain(
     {
         if (cursor.Keys is not { } keys) return cursor.Cut is null ? null : RequestRules.Invalid("A cut is read by keys.");
         var isSound = keys.Length is > 0 and <= BackupCursor.MostKeys
-            && keys.All(key => JournalEntry.OfHistory(key) is not null
-                && KeySpace.RangeOf(key.Bucket, key.Key, peers.Ring.Snapshot.KeyRanges) == cursor.Range)
+            && keys.All(key => JournalEntry.OfHistory(key) is not null && peers.RangeOf(key) == cursor.Range)
             && keys.Zip(keys.Skip(1)).All(static pair => KeyHash.Of(pair.First) <= KeyHash.Of(pair.Second));
         return isSound ? null
             : RequestRules.Invalid($"Name 1 to {BackupCursor.MostKeys} keys of the range, in the order of their hashes.");

@@ -65,6 +65,11 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
 
     /// <summary>The ballot of each transaction table that the pages of the present cut have read.</summary>
     private readonly Dictionary<ObjectKey, long> _tables = [];
+
+    /// <summary>By bucket, as the cluster has last told.</summary>
+    private readonly Dictionary<string, string?> _separators = CatalogState.Empty.Apply(source.Catalog).Buckets.Values
+        .ToDictionary(static entry => entry.Name, static entry => entry.Properties?.PartitionBy);
+
     private HistoryCursor _cursor = null!;
     private long _catalog = source.Catalog.Version;
     private long _renewedAt;
@@ -189,6 +194,7 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
             var hasAdvanced = reply.Cursor?.Nodes.SequenceEqual(_cursor.Nodes) == false;
             (_cursor, _catalog) = (reply.Cursor ?? _cursor, Math.Max(_catalog, reply.Catalog));
             Add(reply.Keys ?? []);
+            foreach (var key in reply.Keys ?? []) _separators[key.Bucket] = reply.Separators?.GetValueOrDefault(key.Bucket);
             if (reply.Status != HistoryStatus.More) return reply;
             if (hasAdvanced) since = time.GetTimestamp();
             else if (time.GetElapsedTime(since) > 4 * Retry) return new(HistoryStatus.Void, "A node's disk has not stored its history.");
@@ -202,7 +208,7 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
     private async Task<HistoryReply> CopyAsync(List<ObjectKey> keys, BackupCut? cut, bool takesGaps, CancellationToken cancellationToken)
     {
         var pages = new Queue<(int Range, ObjectKey[] Keys)>(
-            from range in keys.GroupBy(key => KeySpace.RangeOf(key.Bucket, key.Key, source.KeyRanges))
+            from range in keys.GroupBy(key => KeySpace.RangeOf(key, _separators.GetValueOrDefault(key.Bucket), source.KeyRanges))
             orderby range.Key
             from some in Sorted(range).Chunk(BackupCursor.MostKeys)
             select (range.Key, some));

@@ -122,7 +122,7 @@ internal sealed class ReplaceBatch(
     private DataTarget WithAllReplicas(DataTarget target)
     {
         var table = peers.Replicas;
-        var homes = table.HomeReplicas(KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, table.Ring.KeyRanges), target.Bucket.N);
+        var homes = table.HomeReplicas(target.RangeIn(table.Ring), target.Bucket.N);
         var up = homes.Count(home => peers.StandingOf(home.Node) < Standing.Sick);
         return up < QuorumArithmetic.Majority(homes.Length) ? target : target with { Bucket = target.Bucket with { R = up } };
     }

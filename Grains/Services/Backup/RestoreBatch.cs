@@ -47,7 +47,8 @@ internal sealed class RestoreBatch(Peers peers, BucketLookup buckets, Registers 
 
     /// <summary>A bucket that has its type from the defaults may hold plain values that were written before it had one.</summary>
     private bool Fits(KeyVersions record, BucketProperties bucket) =>
-        record.Set.IsRegister() == (bucket.Consistency == Consistency.Linearizable) && (CellNames.IsBucket(record.Key.Bucket)
+        (!PartitionNames.IsHead(record.Key.Key) || PartitionHead.Fits(record, bucket))
+        && record.Set.IsRegister() == (bucket.Consistency == Consistency.Linearizable) && (CellNames.IsBucket(record.Key.Bucket)
             ? bucket.Type is not null
             : bucket.Type is null || !(peers.Catalog.Find(record.Key.Bucket)?.KindSince > 0));
 }

@@ -19,9 +19,11 @@ internal sealed class RestoreSelection(string? bucket = null, string prefix = ""
 
     public string? NewName => newName == bucket ? null : newName;
 
-    /// <summary>The name of a cell begins with the key of its value.</summary>
-    public bool Takes(ObjectKey key) =>
-        bucket is null || ((key.Bucket == bucket || key.Bucket == _cells) && key.Key.StartsWith(prefix, StringComparison.Ordinal));
+    /// <summary>The name of a cell begins with the key of its value. A head goes with any key of its partition.</summary>
+    public bool Takes(ObjectKey key) => bucket is null || ((key.Bucket == bucket || key.Bucket == _cells)
+        && (PartitionNames.IsHead(key.Key)
+            ? PartitionNames.MayBelongTo(prefix, key.Key)
+            : key.Key.StartsWith(prefix, StringComparison.Ordinal)));
 
     /// <summary>
     /// A record under the new name. A dot orders only the writes of its own key, so the history moves to actors that no node has.

@@ -108,6 +108,8 @@ internal sealed class RestoredBuckets(Peers peers, ClusterCatalog catalog, Bucke
 
     private static string? FindMismatch(BucketProperties present, BucketRecord bucket) =>
         KindOf(present) != KindOf(bucket.Properties) ? $"it {KindOf(present)} here, and {KindOf(bucket.Properties)} in the backup."
+        : bucket.Properties.PartitionBy is { } separator && separator != present.PartitionBy
+            ? $"it has partitionBy '{separator}' in the backup, and not here."
         : present.Conflict == ConflictPolicy.LastWriteWins && present.Conflict != bucket.Properties.Conflict
             ? "it has conflict 'lww' here, which would drop the backup's siblings."
             : null;

@@ -57,6 +57,8 @@ internal sealed class FeedFollowing(
         // Only now: at the begin of a step, the reader's own last page is the latest.
         var frontier = FindFrontier(query, cursor, journals);
         if (frontier is not null) journals = journals.ConvertAll(journal => CutAt(frontier.Cursor, journal));
+        if (query.Detail != FeedDetail.Records && query.Properties.PartitionBy is not null)
+            foreach (var journal in journals) journal.Entries.RemoveAll(static entry => PartitionNames.IsHead(entry.Key));
         var keys = Choose(query, ring, journals);
         var at = states.TimeOf(cursor, journals.Select(static journal => journal.Reply.UpTo).DefaultIfEmpty().Max());
         await states.ReadAsync(query, [.. keys.Values], cursor, at);
@@ -128,7 +130,7 @@ internal sealed class FeedFollowing(
                     continue;
                 }
                 names.Add(name);
-                var range = KeySpace.RangeOf(bucket, entry.Key, ring.KeyRanges);
+                var range = KeySpace.RangeOf((bucket, entry.Key), query.Properties.PartitionBy, ring.KeyRanges);
                 keys[entry.Key] = key = new KeyState((bucket, entry.Key), range, ring, query.Properties.N);
             }
             if (!key.Sources.Contains(node)) key.Sources.Add(node);

@@ -47,7 +47,8 @@ internal sealed class FeedListing(Peers peers, LatestStates states, ShownStates 
         if (query.JoinsCells && query.Prefix.Contains(CellNames.End)) return RangePage<KeyState>.Empty;
         var (ring, n) = (peers.Ring.Snapshot, query.Properties.N);
         var replicas = new RangeReplicas(peers, range, n, new(QuorumArithmetic.Majority(n)), isSloppy: false, query.Deadline);
-        await replicas.ListNamesAsync(query.Stored, query.Prefix, after, max, isGrouped: query.JoinsCells);
+        await replicas.ListNamesAsync(
+            query.Stored, query.Prefix, after, max, query.JoinsCells, withHeads: query.Detail == FeedDetail.Records);
         if (replicas.Missed(FeedErrors.TooFew.Detail) is { } error) return RangePage<KeyState>.Failed(error);
         if (replicas.MetIntents && !isSettled) return await ListAsync(query, range, after, max, isSettled: true);
         var holders = replicas.Answers.Where(static answer => !answer.Names.Keys.IsEmpty).Select(static answer => answer.Node).ToList();

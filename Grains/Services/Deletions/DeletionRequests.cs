@@ -39,20 +39,43 @@ internal sealed partial class DeletionRequests(
 
     private DateTimeOffset StepEnd => peers.Time.GetUtcNow() + StepTime;
 
-    public async ValueTask<DeletionsResult> StartAsync(string bucket, DeletionScope scope, string? prefix)
+    public ValueTask<DeletionsResult> StartAsync(string bucket, DeletionScope scope, string? prefix) =>
+        CheckScope(scope, prefix) is { } invalid ? new(Refused(invalid)) : StartAsync(new Deletion("", bucket, scope, prefix, 0));
+
+    /// <summary>Deletes a partition, or its keys below one.</summary>
+    public ValueTask<DeletionsResult> TrimAsync(string bucket, string partition, string? to) =>
+        StartAsync(new Deletion("", bucket, DeletionScope.Prefix, null, 0) { Partition = partition ?? "", To = to });
+
+    public async ValueTask<DeletionsResult> ListAsync(string bucket)
     {
-        if ((RequestRules.CheckBucket(bucket) ?? CheckScope(scope, prefix)) is { } invalid) return Refused(invalid);
+        if (RequestRules.CheckBucket(bucket) is { } invalid) return Refused(invalid);
+        var reports = await SyncAsync(peers.Ring.Snapshot.Nodes, [], bucket);
+        return new(null, [.. table.All.Where(each => each.Bucket == bucket).Select(each => StatusOf(each, reports))]);
+    }
+
+    /// <remarks><paramref name="wanted"/>: it has no id and no cutoff yet, and for a partition no prefix.</remarks>
+    private async ValueTask<DeletionsResult> StartAsync(Deletion wanted)
+    {
+        var (bucket, scope) = (wanted.Bucket, wanted.Scope);
+        if (RequestRules.CheckBucket(bucket) is { } invalid) return Refused(invalid);
         var deadline = peers.Time.GetUtcNow() + (4 * StepTime);
         await catalog.SyncAsync(StepEnd);
         if (peers.Replication.CopyOf(bucket)?.LinkId is not null) return Refused(ReplicationTable.ReadOnly);
         var (unknown, properties) = await buckets.FindDecidedAsync(bucket, StepEnd);
         if (properties is null) return Refused(unknown!);
+        if (wanted.Partition is { } partition)
+        {
+            if (properties.PartitionBy is not { } separator) return Refused(RequestRules.Invalid(RequestRules.NoPartitions));
+            if (RequestRules.CheckPartition(partition, separator, wanted.To) is { } badName) return Refused(badName);
+            wanted = wanted with { Prefix = partition + separator };
+        }
+
         var clocks = await SyncAsync(peers.MembersAndSpares, [], bucket: null);
         if ((AreEnough(clocks, bucket, properties) ? Check(clocks) : TooFew) is { } refusal) return Refused(refusal);
 
         var written = scope == DeletionScope.Bucket ? peers.Catalog.FindWritten(bucket)?.Written.UnixMilliseconds : null;
         var cutoff = Math.Max(clocks.Values.Max(static report => report.Clock), written ?? 0);
-        var deletion = new Deletion($"{random.NextInt64():x16}", bucket, scope, prefix, cutoff);
+        var deletion = wanted with { Id = $"{random.NextInt64():x16}", Cutoff = cutoff };
         if (await catalog.ChangeAsync(state => state.Delete([deletion], DeletionTable.Capacity), deadline) is { } error)
             return error.Outcome == FailureOutcome.Unknown ? new(InDoubt, []) : Refused(error);
         logger.DeletionStarted(deletion.Id, bucket, scope);
@@ -63,13 +86,6 @@ internal sealed partial class DeletionRequests(
         if (!peers.Ring.Snapshot.Nodes.All(stored.ContainsKey))
             await Task.Delay(TimeSpan.FromMilliseconds(properties.Type is null ? 1 : 1_000 - (cutoff % 1_000)), peers.Time);
         return new(null, [StatusOf(deletion, stored)]);
-    }
-
-    public async ValueTask<DeletionsResult> ListAsync(string bucket)
-    {
-        if (RequestRules.CheckBucket(bucket) is { } invalid) return Refused(invalid);
-        var reports = await SyncAsync(peers.Ring.Snapshot.Nodes, [], bucket);
-        return new(null, [.. table.All.Where(each => each.Bucket == bucket).Select(each => StatusOf(each, reports))]);
     }
 
     private static DeletionsResult Refused(RequestError error) => new(error.NotDone(), []);
@@ -110,7 +126,7 @@ internal sealed partial class DeletionRequests(
         var percent = pending.Count == 0 ? 100 : (int)percents.Values.DefaultIfEmpty().Average();
         var state = pending.Count == 0 ? DeletionState.Done : percent == 100 ? DeletionState.Waiting : DeletionState.Running;
         var cutoff = DateTimeOffset.FromUnixTimeMilliseconds(deletion.Cutoff);
-        return new DeletionStatus(deletion.Id, deletion.Scope, deletion.Prefix, cutoff, state, percent, [.. pending]);
+        return new DeletionStatus(deletion.Id, deletion.Scope, deletion.Prefix, cutoff, state, percent, [.. pending]) { To = deletion.To };
     }
 
     private async Task<Dictionary<string, SweepReport>> SyncAsync(IEnumerable<string> nodes, ImmutableArray<Deletion> news, string? bucket)

@@ -18,6 +18,9 @@ internal static partial class DeletionLog
 
     [LoggerMessage(1723, LogLevel.Debug, "Node {Node} did not answer a call about deletions: {Reason}")]
     public static partial void DeletionsNotSynced(this ILogger logger, string node, string reason);
+
+    [LoggerMessage(1724, LogLevel.Debug, "Appends or trims of a partition could not be finished yet: {Reason}; the node tries again")]
+    public static partial void PartitionsNotSwept(this ILogger logger, string reason);
 }
 
 internal static class DeletionMetrics

@@ -68,7 +68,11 @@ internal sealed class StoreSweep(
             foreach (var each in ofBucket.OrderBy(static each => each.Prefix, StringComparer.Ordinal))
             {
                 if (each.Scope == DeletionScope.Bucket) yield return (each, DeletionTable.PropertiesBucket, each.Bucket);
-                if (outer is not null && (each.Prefix ?? "").StartsWith(outer, StringComparison.Ordinal)) continue;
+                // A drop takes the heads too, which another deletion of all keys leaves.
+                if (each.Scope == DeletionScope.Bucket && outer is not null) yield return (each, each.Bucket, PartitionNames.HeadMark);
+                if (each.Partition is { } partition) yield return (each, each.Bucket, partition);
+                if (each.Partition is not null || (outer is not null && (each.Prefix ?? "").StartsWith(outer, StringComparison.Ordinal)))
+                    continue;
                 outer = each.Prefix ?? "";
                 yield return (each, each.Bucket, outer);
                 yield return (each, CellNames.BucketOf(each.Bucket), outer);

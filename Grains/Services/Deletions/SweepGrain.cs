@@ -10,11 +10,12 @@ namespace OrleansKv.Services.Deletions;
 /// <summary>
 /// Sweeps this node's store for the catalog's deletions. It notes in the catalog when all nodes have done so, and forgets the deletions in
 /// the end. Every node does all of this, so a deletion does not depend on the node that took the call. Its timer also drives the
-/// <see cref="TransactionSweep"/>.
+/// <see cref="TransactionSweep"/> and the <see cref="PartitionSweep"/>.
 /// </summary>
 internal sealed class SweepGrain(
     Peers peers, DeletionTable table, DeletionJournal journal, StoreSweep sweep, HybridLogicalClock clock, ReapingOptions reaping,
-    ClusterCatalog catalog, TransactionSweep transactions, ILogger<SweepGrain> logger) : PinnedGrain, ISweepGrain
+    ClusterCatalog catalog, TransactionSweep transactions, PartitionSweep partitions, ILogger<SweepGrain> logger)
+    : PinnedGrain, ISweepGrain
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
     private static readonly Backoff Retry = new(Interval, TimeSpan.FromSeconds(16));
@@ -51,6 +52,7 @@ internal sealed class SweepGrain(
     private async Task TickAsync(CancellationToken cancellationToken)
     {
         transactions.BeginRound(cancellationToken);
+        partitions.BeginRound(cancellationToken);
         StartSweep();
         DeletionMetrics.Unfinished.Record(table.Unfinished.Length, KvMetrics.Of(peers.Node));
         await journal.SaveAsync();

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using OrleansKv.Redis;
 using OrleansKv.Storage.Index;
 
@@ -36,9 +37,11 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, IHeldKeys held,
         {
             // Before the page is read: a deletion may finish meanwhile.
             var isBeingDeleted = IsBeingDeleted(call.Bucket);
+            var trimmed = await index.FindTrimmedHeadsAsync(call.Bucket);
             var page = await index.ScanAsync(scan => scan.AllByHash(call.Bucket, first, size));
-            foreach (var (key, state) in page.Zip(await StatesOfAsync(index, page, isBeingDeleted)))
+            foreach (var (key, stored) in page.Zip(await StatesOfAsync(index, page, isBeingDeleted)))
             {
+                var state = InPartition(key.Key.Key, stored, trimmed);
                 var (hash, digest) = key.Held;
                 var position = ScanPosition.Of(range, hash);
                 if (position > last && (keys.Count >= maxKeys || maxChars <= 0 || mustEnd)) return Before(position);
@@ -60,6 +63,13 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, IHeldKeys held,
         (ScannedRange, long) Before(long next) => (new(range, [.. keys], live, checksum, expiring), next);
     }
 
+    /// <summary>Clients never see a head. Only the proposer knows what a trim has taken.</summary>
+    private static Liveness InPartition(string key, Liveness stored, ImmutableArray<string> trimmedHeads) =>
+        PartitionNames.IsHead(key) ? Liveness.Tombstone
+        : !trimmedHeads.IsEmpty && stored != Liveness.Tombstone && trimmedHeads.Any(head => PartitionNames.MayBelongTo(key, head))
+            ? Liveness.Unsure
+            : stored;
+
     /// <summary>No index tells which values an unfinished deletion covers.</summary>
     private bool IsBeingDeleted(string bucket) => deletions.Unfinished.Any(deletion => deletion.Bucket == bucket);
 
@@ -67,7 +77,7 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, IHeldKeys held,
     private async ValueTask<ScannedRange?> AnswerFromTotalsAsync(RangeKeys index, ScanCall call)
     {
         var (isBeingDeleted, totals, now) = (IsBeingDeleted(call.Bucket), index.TotalsOf(call.Bucket), time.GetUtcNow());
-        if (totals.Damaged > 0) return null;
+        if (totals.Damaged > 0 || totals.Heads > 0) return null;
         if (call.Detail != ScanDetail.AllKeys && totals.Tombstones == totals.Keys && totals.Intents == 0)
             return CountOf(totals, expired: 0);
         if (call.Detail != ScanDetail.NoKeys || isBeingDeleted) return null;

@@ -13,6 +13,9 @@ internal readonly record struct ListToken(int Range, string? After)
     private const byte Format = 1;
     private const int Head = 1 + sizeof(uint) + sizeof(int);
 
+    public static RequestError Unknown { get; } =
+        RequestRules.Invalid("after must be the token 'next' of the page before, of the same list with the same prefix and direction.");
+
     /// <summary>Encodes the token. A checksum binds it to the bucket and the prefix.</summary>
     public string Write(string bucket, string prefix)
     {

@@ -25,13 +25,16 @@ internal sealed class RangeListing(
     private readonly bool _isTyped = properties.Type is not null;
     private readonly string _held = properties.Type is null ? bucket : CellNames.BucketOf(bucket);
 
-    /// <summary>A listing covers all zones, so a local quorum becomes a majority of all home replicas.</summary>
-    private NeededReplicas Needed => properties.R.Kind == QuorumKind.LocalQuorum
+    /// <summary>A listing of all ranges covers all zones, so a local quorum becomes a majority of all home replicas.</summary>
+    private NeededReplicas Needed => properties.R.Kind == QuorumKind.LocalQuorum && Keys is null
         ? new NeededReplicas(QuorumArithmetic.Majority(properties.N))
         : NeededReplicas.Of(properties.R, properties.N);
 
     /// <summary>Whether to list only the keys of which last-write-wins would discard a value.</summary>
     public bool OnlySiblings { get; init; }
+
+    /// <summary>Keys of one partition, in place of the prefix. They are listed in their own order, by the quorum of a read.</summary>
+    public KeyInterval? Keys { get; init; }
 
     public async Task<Predicate<int>> FindEmptyRangesAsync() =>
         (await EmptyRanges.FindAsync(reader.Peers, _held, properties.N, Needed)).Contains;
@@ -39,10 +42,13 @@ internal sealed class RangeListing(
     /// <summary>The next keys of a range that have values. It retries until the deadline while another attempt may succeed.</summary>
     public async Task<RangePage<ListedKey>> ListAsync(int range, string? after, int max)
     {
+        var isSloppy = Keys is not null && properties.Consistency == Consistency.Eventual;
         for (var (pause, isSettled) = (Retry.First, false); ; pause = Retry.After(pause))
         {
-            var replicas = new RangeReplicas(reader.Peers, range, properties.N, Needed, isSloppy: false, deadline);
-            await replicas.ListNamesAsync(_held, prefix, after, max, isGrouped: _isTyped);
+            var replicas = new RangeReplicas(reader.Peers, range, properties.N, Needed, isSloppy, deadline);
+            await (Keys is null
+                ? replicas.ListNamesAsync(_held, prefix, after, max, isGrouped: _isTyped)
+                : replicas.ListAsync(new(_held, "", null, max, replicas.RingVersion) { Keys = Keys.After(after) }));
             var error = replicas.Missed("Too few home replicas of a key range answered. The listing can go on later with the same token.");
             // A fallback with another ring has not said what it keeps. If a home replica has one, the range may have moved.
             // So the page is made without a replica that refused only if its ring cannot be learned.
@@ -61,11 +67,12 @@ internal sealed class RangeListing(
         }
     }
 
-    /// <summary>Indexes do not tell which keys have siblings, or an unfinished deletion has taken, so those are read.</summary>
+    /// <summary>Indexes do not tell which keys have siblings, or an unfinished deletion or trim has taken, so those are read.</summary>
     private List<FoundName> NamesOf(RangeReplicas replicas, int max, out bool isLast) =>
     [
-        .. replicas.MergeNames(max, out isLast).Select(found =>
-            reader.Peers.Deletions.FindUnfinished((_held, found.Name)) is not null ? new(found.Name, HasValue: false, IsSame: false)
+        .. replicas.MergeNames(max, out isLast, Keys?.Order()).Select(found =>
+            reader.Peers.Deletions.FindUnfinished((_held, found.Name)) is not null || replicas.MayBeTrimmed(found.Name)
+            ? new(found.Name, HasValue: false, IsSame: false)
             : OnlySiblings ? found with { HasValue = false }
             : found),
     ];

@@ -35,6 +35,8 @@ internal sealed class ReplicaListing(
             var index = await held.GetKeysAsync();
             var settling = index.Intents > 0 ? await intents.Value.SettleAsync(request.Bucket, index) : Settling.Needless;
             if (settling == Settling.Failed) return Without(ExchangeStatus.StoreFailed) with { MetIntents = true };
+            // Before the names: a trim that is swept by then has left tombstones.
+            var trimmed = await index.FindTrimmedHeadsAsync(request.Bucket);
             var (keys, isLast) = withCells && !request.IsCount ? await ShowCellsAsync(index, request) : await NameAsync(index, request);
             if (reads.IsStale(request.RingVersion)) return Without(ExchangeStatus.StaleRing);
             var unfinished = deletions.Unfinished.RemoveAll(each => each.Bucket != CellNames.OwnerOf(request.Bucket));
@@ -43,6 +45,7 @@ internal sealed class ReplicaListing(
             {
                 Deletions = unfinished.IsEmpty ? null : unfinished,
                 MetIntents = settling == Settling.Done,
+                TrimmedHeads = trimmed.IsEmpty ? null : trimmed,
                 IsUnsure = wasUnsure || reads.IsUnsure(request.Bucket, request.RingVersion),
             };
         }

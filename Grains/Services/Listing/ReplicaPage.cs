@@ -45,9 +45,11 @@ internal readonly record struct ReplicaPage(List<IndexedKey> Keys, bool IsLast)
 
     private static ReplicaPage Read(RangeKeys keys, RangeScan scan, HeldNamesRequest request)
     {
-        var ordered = request.IsGrouped ? OneOfEachValue(scan, request)
+        var ordered = request.Keys is { } interval ? scan.Within(request.Bucket, interval)
+            : request.IsGrouped ? OneOfEachValue(scan, request)
             : request.OnlyThere && CellNames.IsBucket(request.Bucket) ? LiveCells(keys, scan, request)
-            : scan.AllNames(request.Bucket, request.Prefix, request.After);
+            : scan.AllNames(request.Bucket, request.Prefix, request.After)
+                .Where(key => request.WithHeads || !PartitionNames.IsHead(key.Key.Key));
         return Of(ordered, request.MaxKeys);
     }
 

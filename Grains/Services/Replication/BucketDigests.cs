@@ -36,7 +36,7 @@ internal sealed class BucketDigests(
         var end = lists.Where(static list => !list.IsLast).Select(static list => list.Keys[^1].Key.Key).Append(upTo)
             .Min(StringComparer.Ordinal);
         var keys = lists.SelectMany(static list => list.Keys).Where(key => DigestRules.IsUpTo(key.Key.Key, end))
-            .Where(key => from.Slices <= ranges || KeySpace.RangeOf(key.Key.Bucket, key.Key.Key, from.Slices) == from.Slice)
+            .Where(key => from.Slices <= ranges || KeySpace.RangeOf(key.Key, query.Properties.PartitionBy, from.Slices) == from.Slice)
             .OrderBy(static key => key.Key.Key, StringComparer.Ordinal).ToList();
         var read = await ReadAsync(query, keys);
         return new(DigestsOf(query, read, at), read.Count < keys.Count ? read[^1].Key.Key : end);
@@ -76,7 +76,7 @@ internal sealed class BucketDigests(
     private List<KeyState> StatesOf(FeedQuery query, IEnumerable<string> keys)
     {
         var (ring, stored, n) = (peers.Ring.Snapshot, query.Stored, query.Properties.N);
-        return [.. keys.Take(PageKeys).Select(key => new KeyState((stored, key), KeySpace.RangeOf(stored, key, ring.KeyRanges), ring, n))];
+        return [.. keys.Take(PageKeys).Select(key => new KeyState((stored, key), peers.RangeOf((stored, key)), ring, n))];
     }
 
     private async Task<FeedQuery> QueryAsync(string bucket, FeedDetail detail)

@@ -29,6 +29,9 @@ internal sealed record LinkBatch(int Format, BatchKind Kind, string LinkId, stri
 {
     public const int CurrentFormat = 1;
 
+    /// <summary>The same layout. An earlier release refuses it: that would take heads for keys, and a trim for a whole prefix.</summary>
+    private const int FormatWithPartitions = 2;
+
     /// <summary>The source's bucket document; null while the bucket is dropped.</summary>
     public byte[]? Properties { get; init; }
 
@@ -71,7 +74,10 @@ internal sealed record LinkBatch(int Format, BatchKind Kind, string LinkId, stri
     public List<KeyVersions>? Records { get; init; }
 
     public static LinkBatch Of(BatchKind kind, ClusterLink link, BucketProperties? properties) =>
-        new(CurrentFormat, kind, link.Id, link.Name) { Properties = properties is null ? null : [.. BucketDocument.Write(properties)] };
+        new(properties?.PartitionBy is null ? CurrentFormat : FormatWithPartitions, kind, link.Id, link.Name)
+        {
+            Properties = properties is null ? null : [.. BucketDocument.Write(properties)],
+        };
 
     /// <summary>Null if the bytes are not a batch of this format.</summary>
     public static LinkBatch? Read(ReadOnlySpan<byte> bytes)
@@ -79,7 +85,8 @@ internal sealed record LinkBatch(int Format, BatchKind Kind, string LinkId, stri
         var end = bytes.IndexOf((byte)'\n');
         try
         {
-            if (end < 0 || JsonSerializer.Deserialize(bytes[..end], LinkJson.Default.LinkBatch) is not { Format: CurrentFormat } batch)
+            if (end < 0 || JsonSerializer.Deserialize(bytes[..end], LinkJson.Default.LinkBatch)
+                is not { Format: CurrentFormat or FormatWithPartitions } batch)
                 return null;
             var isSound = Enum.IsDefined(batch.Kind) && LinkRules.IsName(batch.LinkId) && LinkRules.IsName(batch.LinkName)
                 && LinkRules.IsName(batch.History ?? "0") && batch.Query?.IsSound() != false

@@ -102,6 +102,7 @@ internal sealed class LinkedBuckets(
         var planned = new BucketProperties(n, r, w, source.Conflict, source.Consistency, source.Ttl)
         {
             Type = source.Type,
+            PartitionBy = source.PartitionBy,
             Changes = present.Changes,
             QuotaBytes = present.QuotaBytes,
             Evicts = present.Evicts && source.Conflict != ConflictPolicy.Merge,
@@ -115,6 +116,9 @@ internal sealed class LinkedBuckets(
         (await changes.WriteAsync(bucket, properties, Deadline)).Error;
 
     private static string KindOf(BucketProperties bucket) =>
+        MergeRuleOf(bucket) + (bucket.PartitionBy is { } separator ? $" and partitionBy '{separator}'" : "");
+
+    private static string MergeRuleOf(BucketProperties bucket) =>
         bucket.Consistency == Consistency.Linearizable ? "consistency 'linearizable'"
         : bucket.Type is { } type ? $"type '{EnumText.Of(type)}'"
         : $"conflict '{EnumText.Of(bucket.Conflict)}'";

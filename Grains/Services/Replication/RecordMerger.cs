@@ -52,6 +52,7 @@ internal sealed class RecordMerger(
             : !set.IsRegister() && set.Siblings.All(each => set.Context.Contains(each.Dot))
                 && set.Siblings.Zip(set.Siblings.Skip(1)).All(static pair => pair.First.Dot.CompareTo(pair.Second.Dot) < 0);
         if (!isSound) return "Its versions do not fit its context or its bucket.";
+        if (PartitionNames.IsHead(key.Key)) return PartitionHead.Fits(record, properties) ? null : "It is no head of the bucket.";
         if (!isCell) return RequestRules.Check(key)?.Detail;
         return RequestRules.StrictUtf8.GetByteCount(key.Key) > 2 * RequestRules.MaxKeyBytes
             ? "Its name is too long."

@@ -58,7 +58,7 @@ internal sealed class ReplicatorGrain(
     public async ValueTask<ImmutableArray<ObjectKey>> FindHeldAsync(ImmutableArray<ObjectKey> keys)
     {
         var (ring, held) = (peers.Ring.Snapshot, ImmutableArray.CreateBuilder<ObjectKey>());
-        var byRange = keys.ToLookup(key => KeySpace.RangeOf(key.Bucket, key.Key, ring.KeyRanges));
+        var byRange = keys.ToLookup(peers.RangeOf);
         foreach (var range in await peers.ListOwnRangesAsync(store))
         {
             var replica = peers.Own(range);

@@ -6,12 +6,14 @@ using OrleansKv.Coordination.Writes;
 using OrleansKv.Services.Transfer;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Services.SetAside;
 
 /// <summary>
-/// A node that was away while a bucket became linearizable or got a type may hold plain writes of it. They must neither enter the bucket
-/// nor be lost, so the node moves them to a plain bucket beside it. For one caller at a time, in the turns of a grain.
+/// A node that was away while a bucket became linearizable, got a type or changed its separator may hold plain writes of it that do not
+/// fit. They must neither enter the bucket nor be lost, so the node moves them to a plain bucket beside it. For one caller at a time, in
+/// the turns of a grain.
 /// </summary>
 internal sealed class StrayWrites(
     Peers peers, INodeStore store, NodeStates states, CatalogJournal journal, BucketLookup buckets, BucketChanges changes,
@@ -39,7 +41,8 @@ internal sealed class StrayWrites(
         if (_keeper.Stored is null && await _keeper.ReadAsync() is var kept && journal.WasWhole) catalog.CheckedUpTo = kept.UpTo;
         var state = catalog.State;
         if (state.Version <= catalog.CheckedUpTo || !await journal.SaveAsync()) return;
-        var changed = state.Buckets.Values.Where(each => each.KindSince > catalog.CheckedUpTo && each.IsFenced()).ToList();
+        var changed = state.Buckets.Values.Where(each => each.KindSince > catalog.CheckedUpTo)
+            .Where(static each => each.IsFenced() || each.WasPartitioned).ToList();
         var unsure = changed.Select(static each => each.Name).Where(catalog.MayHoldPlain).Order(StringComparer.Ordinal).ToList();
         var isDone = true;
         _targets.Clear();
@@ -68,8 +71,11 @@ internal sealed class StrayWrites(
     /// <summary>False if the key must be tried again. It does not hold up the others.</summary>
     private async Task<bool> MoveAsync(Replica replica, ObjectKey key)
     {
+        if (!IsFenced()) return true;
         var (_, held) = await replica.PurgeAsync(key);
-        if (held.IsNothing || held.IsRegister() || !IsFenced()) return true;
+        // No majority has accepted a misplaced record, or the bucket would not have been empty.
+        if (held.IsRegister()) return !IsMisplaced() || await replica.RemoveAsync(key);
+        if (held.IsNothing || !IsFenced()) return true;
         foreach (var version in held.Live(peers.Time.GetUtcNow()).Where(static each => ValueChecksum.Verify(each.Content)))
         {
             if (await CopyAsync(key, version.Content) is not { } error) continue;
@@ -80,7 +86,9 @@ internal sealed class StrayWrites(
         return !IsFenced() || await replica.RemoveAsync(key, ballot: 0);
 
         // A bucket with a type becomes plain again when it is dropped.
-        bool IsFenced() => peers.Catalog.Find(key.Bucket)?.IsFenced() == true;
+        bool IsFenced() => peers.Catalog.Find(key.Bucket)?.IsFenced() == true || IsMisplaced();
+
+        bool IsMisplaced() => KeySpace.IsMisplaced(key, peers.Catalog.Find(key.Bucket), replica.Id.Range, peers.Ring.Snapshot.KeyRanges);
     }
 
     /// <summary>Adds the value as a sibling, unless an earlier attempt or another node has.</summary>

@@ -16,13 +16,24 @@ internal static class TopViews
         var parts = reports.SelectMany(static report => report.Flows, static (report, flow) => new Part(report, flow)).ToList();
         var work = parts.Sum(static part => part.Flow.Work);
         var slow = reports.SelectMany(static report => report.Slow).OrderByDescending(static each => each.At.AddMilliseconds(each.TotalMs));
+        ImmutableArray<PartitionRate> partitions =
+        [
+            .. reports.SelectMany(static report => report.Partitions ?? []).GroupBy(static rate => rate with { RequestsPerSecond = 0 })
+                .Select(static rates => rates.Key with { RequestsPerSecond = Math.Round(rates.Sum(RateOf), 1) })
+                .OrderByDescending(static rate => rate.RequestsPerSecond).Take(rows),
+        ];
         return new(
             SummaryOf(parts, work, sick), Table(static part => part.Flow.Bucket), Table(static part => part.Flow.Client),
-            Table(static part => part.Report.Node), [.. slow.Take(rows)], unanswered);
+            Table(static part => part.Report.Node), [.. slow.Take(rows)], unanswered)
+        {
+            Partitions = partitions.IsEmpty ? null : partitions,
+        };
 
         ImmutableArray<TopRow> Table(Func<Part, string> nameOf) =>
             [.. Ranked(parts, nameOf).Take(rows).Select(group => RowOf(group, work))];
     }
+
+    private static double RateOf(PartitionRate partition) => partition.RequestsPerSecond;
 
     /// <summary>Who waits now goes first: the work of the last seconds may be that of a load which has ended.</summary>
     private static IEnumerable<IGrouping<string, Part>> Ranked(IEnumerable<Part> parts, Func<Part, string> nameOf) => parts.GroupBy(nameOf)

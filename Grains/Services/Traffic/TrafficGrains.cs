@@ -18,13 +18,19 @@ internal sealed class TrafficGrain(Peers peers) : WorkerGrain, ITrafficGrain, IO
         var view = TopViews.Of(
             [.. answers.Values.DistinctBy(static report => report.Node)], [.. nodes.Except(answers.Keys)],
             nodes.FindAll(node => answers.ContainsKey(node) && peers.ConditionOf(node) is { Cause: not Ailment.None }), rows);
-        return view with { Slow = [.. view.Slow.Select(static slow => Caller.MayList(slow.Bucket) ? slow : slow with { Key = null })] };
+        return view with
+        {
+            Slow = [.. view.Slow.Select(static slow => Caller.MayList(slow.Bucket) ? slow : slow with { Key = null })],
+            Partitions = view.Partitions is { } hot
+                ? [.. hot.Select(static each => Caller.MayList(each.Bucket) ? each : each with { Partition = null })]
+                : null,
+        };
     }
 }
 
 internal sealed class NodeTrafficGrain(AdmissionControl admission) : PinnedGrain, INodeTrafficGrain
 {
-    public ValueTask<TrafficReport> GetReportAsync() => new(admission.Report());
+    public ValueTask<TrafficReport> GetReportAsync() => new(admission.Report() with { Partitions = admission.Partitions.Report() });
 }
 
 internal static class ProcessAdmission

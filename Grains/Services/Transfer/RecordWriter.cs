@@ -73,7 +73,7 @@ internal sealed class RecordWriter(Peers peers, Registers registers, RecordOrigi
 
     private Placement PlacementOf(ObjectKey key, BucketProperties bucket)
     {
-        var range = KeySpace.RangeOf(key.Bucket, key.Key, _ring.KeyRanges);
+        var range = KeySpace.RangeOf(key, bucket.PartitionBy, _ring.KeyRanges);
         return new(range, QuorumOf(bucket), QuorumOf(_ring.LayoutOf(range).OtherSide(key.Bucket, bucket)));
     }
 

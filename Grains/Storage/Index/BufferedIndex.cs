@@ -29,6 +29,9 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
 
     /// <summary>Most kinds of rows are only scanned. Their writes need not look into the cache.</summary>
     private readonly bool[] _isKindCached = new bool[byte.MaxValue + 1];
+    /// <summary>Of the tables that partitions are read from, the buffered rows in order.</summary>
+    private readonly Dictionary<Rows, SortedRows> _sorted = new(ReferenceEqualityComparer.Instance);
+
     private long _youngBytes, _openBytes, _sealedBytes, _spills;
 
     public long UnwrittenBytes { get { lock (_lock) return _openBytes + _sealedBytes; } }
@@ -71,7 +74,9 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
     {
         lock (_lock)
         {
-            _openBytes += BytesOf(key, value) - Replace(RowsOf(_open, TableOf(key)), key, value);
+            var rows = RowsOf(_open, TableOf(key));
+            _openBytes += BytesOf(key, value) - Replace(rows, key, value);
+            if (_sorted.Count > 0 && _sorted.TryGetValue(rows, out var sorted) && !sorted.TryNote(new(key, value))) _sorted.Remove(rows);
             if (_isKindCached[key[0]] && (_young.ContainsKey(key) || _old.ContainsKey(key))) Cache(key, value);
         }
     }
@@ -88,7 +93,7 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
         }
 
         buffered.Sort(ByteKeys.Order);
-        return buffered.Count == 0 ? engine.Seek(from, end) : new MergedCursor(engine.Seek(from, end), buffered);
+        return buffered.Count == 0 ? engine.Seek(from, end) : new MergedCursor(engine.Seek(from, end), buffered.GetEnumerator());
 
         void Collect(Rows? rows, Rows? newer, ReadOnlySpan<byte> first, ReadOnlySpan<byte> behind)
         {
@@ -97,6 +102,23 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
                 if (first.SequenceCompareTo(row.Key) <= 0 && behind.SequenceCompareTo(row.Key) > 0 && newer?.ContainsKey(row.Key) != true)
                     buffered.Add(row);
         }
+    }
+
+    /// <summary>
+    /// The same for a few rows that are read often, in either direction. Its cost does not grow with the buffered rows, but the table's
+    /// next writes pay for keeping those in order.
+    /// </summary>
+    public IRowCursor SeekFew(byte[] from, byte[] end, bool isReverse)
+    {
+        IEnumerable<Row>? older, newer;
+        lock (_lock) (older, newer) = (Within(_sealed), Within(_open));
+        var cursor = engine.Seek(from, end, isReverse);
+        if (older is not null) cursor = new MergedCursor(cursor, older.GetEnumerator(), isReverse);
+        return newer is null ? cursor : new MergedCursor(cursor, newer.GetEnumerator(), isReverse);
+
+        IEnumerable<Row>? Within(Dictionary<long, Rows> buffer) => buffer.TryGetValue(TableOf(from), out var rows)
+            ? (CollectionsMarshal.GetValueRefOrAddDefault(_sorted, rows, out _) ??= new(rows)).Within(from, end, isReverse)
+            : null;
     }
 
     /// <summary>The first step of a spill. One spill at a time.</summary>
@@ -108,6 +130,8 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
             {
                 // A failed spill leaves its rows sealed.
                 if (_sealed.TryAdd(table, rows)) continue;
+                _sorted.Remove(rows);
+                _sorted.Remove(_sealed[table]);
                 foreach (var (key, value) in rows) _sealedBytes -= Replace(_sealed[table], key, value);
             }
 
@@ -126,7 +150,11 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
         }
 
         engine.Write(CollectionsMarshal.AsSpan(batch));
-        lock (_lock) (_sealed, _sealedBytes, _spills) = ([], 0, _spills + 1);
+        lock (_lock)
+        {
+            foreach (var rows in _sealed.Values) _sorted.Remove(rows);
+            (_sealed, _sealedBytes, _spills) = ([], 0, _spills + 1);
+        }
     }
 
     private static long TableOf(ReadOnlySpan<byte> key) => ((long)key[0] << 32) | BinaryPrimitives.ReadUInt32BigEndian(key[1..]);
@@ -167,24 +195,25 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
     }
 
     /// <summary>Stored rows, with buffered ones in their place.</summary>
-    private sealed class MergedCursor(IRowCursor stored, List<Row> buffered) : IRowCursor
+    private sealed class MergedCursor(IRowCursor stored, IEnumerator<Row> buffered, bool isReverse = false) : IRowCursor
     {
-        private int _next;
-        private bool _hasStored, _isBuffered, _isStoredUsed = true;
+        private bool _hasStored, _hasBuffered, _isBuffered = true, _isStoredUsed = true;
 
-        public ReadOnlySpan<byte> Key => _isBuffered ? buffered[_next - 1].Key : stored.Key;
+        public ReadOnlySpan<byte> Key => _isBuffered ? buffered.Current.Key : stored.Key;
 
-        public ReadOnlySpan<byte> Value => _isBuffered ? buffered[_next - 1].Value : stored.Value;
+        public ReadOnlySpan<byte> Value => _isBuffered ? buffered.Current.Value : stored.Value;
 
         public bool MoveNext()
         {
             while (true)
             {
                 if (_isStoredUsed) (_hasStored, _isStoredUsed) = (stored.MoveNext(), false);
-                if (!_hasStored && _next == buffered.Count) return false;
-                var order = !_hasStored ? 1 : _next == buffered.Count ? -1 : stored.Key.SequenceCompareTo(buffered[_next].Key);
+                if (_isBuffered) (_hasBuffered, _isBuffered) = (buffered.MoveNext(), false);
+                if (!_hasStored && !_hasBuffered) return false;
+                var order = !_hasStored ? 1 : !_hasBuffered ? -1
+                    : stored.Key.SequenceCompareTo(buffered.Current.Key) * (isReverse ? -1 : 1);
                 (_isStoredUsed, _isBuffered) = (order <= 0, order >= 0);
-                if (!_isBuffered || buffered[_next++].Value is not null) return true;
+                if (!_isBuffered || buffered.Current.Value is not null) return true;
             }
         }
 

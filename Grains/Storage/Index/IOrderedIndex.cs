@@ -17,7 +17,8 @@ internal interface IOrderedIndex : IDisposable
     bool TryGet(ReadOnlySpan<byte> key, out byte[]? value);
 
     /// <summary>The rows from one key on and before another, as they are now: the cursor sees no later batch.</summary>
-    IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end);
+    /// <remarks><paramref name="isReverse"/>: whether the last of them comes first.</remarks>
+    IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, bool isReverse = false);
 
     /// <summary>Writes all rows or none. They come in ascending order, each key once. A null value deletes its row.</summary>
     void Write(ReadOnlySpan<KeyValuePair<byte[], byte[]?>> rows);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using OrleansKv.Storage.Log;
 
@@ -81,6 +82,10 @@ internal sealed partial class RangeKeys(KeyIndex index, int range)
     /// <summary>Runs scans and lookups on a thread that may block. They must end within the call, and touch no state of a grain.</summary>
     /// <exception cref="IOException">The index cannot be read.</exception>
     public ValueTask<T> ScanAsync<T>(Func<RangeScan, T> read) => index.RunAsync(() => read(new RangeScan(this)));
+
+    /// <inheritdoc cref="RangeScan.TrimmedHeads"/>
+    public ValueTask<ImmutableArray<string>> FindTrimmedHeadsAsync(string bucket) =>
+        TotalsOf(bucket).Heads == 0 ? new(ImmutableArray<string>.Empty) : ScanAsync(scan => scan.TrimmedHeads(bucket));
 
     /// <summary>The keys whose newest record is at a wanted place, in pages.</summary>
     /// <exception cref="IOException">The index cannot be read.</exception>

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using System.Text;
 using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Storage.Index;
@@ -8,7 +10,7 @@ namespace OrleansKv.Storage.Index;
 /// </summary>
 internal sealed class RangeScan(RangeKeys keys)
 {
-    private const int KeysPerPage = 1_024;
+    private const int KeysPerPage = 1_024, MaxTrimmedHeads = 64;
 
     public IndexedKey? Find(ObjectKey key) => FindPlaced(key)?.State;
 
@@ -64,7 +66,55 @@ internal sealed class RangeScan(RangeKeys keys)
     public IEnumerable<IndexedKey> AllNames(string bucket, string prefix, string? after) =>
         States(() => SeekNames(RowKind.Name, bucket, prefix, after), RowWriter.TableBytes);
 
-    /// <summary>The same for cells that are not removed. They may have expired.</summary>
+    /// <summary>
+    /// Keys of a partition, with damaged ones. The rows by name have nearly all of them in the right order. The few that they may not
+    /// have further rows, which are merged in.
+    /// </summary>
+    public IEnumerable<IndexedKey> Within(string bucket, KeyInterval interval)
+    {
+        if (!keys.Holds(bucket)) yield break;
+        var order = interval.Order();
+        using var named = States(() => Seek(name => RowWriter.Key(RowKind.Name, keys.Range).Name(name)), RowWriter.TableBytes)
+            .GetEnumerator();
+        using var others = Seek(name => RowWriter.Key(RowKind.Utf8Name, keys.Range).Utf8Name(name));
+        var (hasNamed, other) = (named.MoveNext(), NextOther());
+        while (hasNamed || other is not null)
+        {
+            if (other is { } next && (!hasNamed || order.Compare(next.Key.Key, named.Current.Key.Key) <= 0))
+            {
+                yield return next;
+                other = NextOther();
+                continue;
+            }
+
+            if (Utf8Order.IsOrdinal(named.Current.Key.Key)) yield return named.Current;
+            hasNamed = named.MoveNext();
+        }
+
+        IRowCursor Seek(Func<ObjectKey, RowWriter> rowOf) => keys.Index.Rows.SeekFew(
+            rowOf(new(bucket, interval.From)).ToArray(), rowOf(new(bucket, interval.To)).ToArray(), interval.IsReverse);
+
+        IndexedKey? NextOther() => others.MoveNext()
+            ? StateOf(new(bucket, Encoding.UTF8.GetString(others.Key[(RowWriter.TableBytes + bucket.Length + 1)..])), new(others.Value))
+            : null;
+    }
+
+    /// <summary>The heads of partitions that have one of the expiries which mark unfinished work.</summary>
+    public IEnumerable<IndexedKey> HeadsMarked(long expiry)
+    {
+        var ticks = DateTimeOffset.FromUnixTimeMilliseconds(expiry).UtcTicks;
+        var (from, end) = (EndRow(KeyTraits.Register, ticks), EndRow(KeyTraits.Register, ticks + 1));
+        return States(() => keys.Index.Rows.Seek(from, end), end.Length).Where(static key => PartitionNames.IsHead(key.Key.Key));
+    }
+
+    /// <summary>A bucket's heads with a trim that is not swept. Where there are many, one name stands for all heads.</summary>
+    public ImmutableArray<string> TrimmedHeads(string bucket) =>
+        HeadsMarked(PartitionHead.HasTrims).Where(head => head.Key.Bucket == bucket).Take(MaxTrimmedHeads + 1).ToList() is var heads
+        && heads.Count > MaxTrimmedHeads
+            ? [PartitionNames.HeadMark]
+            : [.. heads.Select(static head => head.Key.Key)];
+
+    /// <summary>The same as <see cref="AllNames"/>, for cells that are not removed. They may have expired.</summary>
     public IEnumerable<IndexedKey> PresentCells(string bucket, string prefix = "", string? after = null) =>
         States(() => SeekNames(RowKind.PresentCell, bucket, prefix, after), RowWriter.TableBytes);
 
@@ -80,10 +130,8 @@ internal sealed class RangeScan(RangeKeys keys)
     /// <summary>The keys in one of the <see cref="IndexedKey.EndQueues"/> that end before a time, after a key, earliest first.</summary>
     public IEnumerable<IndexedKey> ByEnd(KeyTraits queue, long beforeTicks, IndexedKey? after = null)
     {
-        var (from, end) = (after?.EndRow(keys.Range).Byte(0).ToArray() ?? At(0), At(Math.Max(0, beforeTicks)));
+        var (from, end) = (after?.EndRow(keys.Range).Byte(0).ToArray() ?? EndRow(queue, 0), EndRow(queue, Math.Max(0, beforeTicks)));
         return States(() => keys.Index.Rows.Seek(from, end), end.Length);
-
-        byte[] At(long ticks) => RowWriter.Key(RowKind.End, keys.Range).Byte((byte)queue).Fixed64((ulong)ticks).ToArray();
     }
 
     /// <summary>The keys of all buckets that a transaction holds.</summary>
@@ -117,6 +165,9 @@ internal sealed class RangeScan(RangeKeys keys)
         using var rows = seek();
         while (rows.MoveNext()) yield return StateOf(RowReader.NameOf(rows.Key[nameOffset..]), new RowReader(rows.Value));
     }
+
+    private byte[] EndRow(KeyTraits queue, long ticks) =>
+        RowWriter.Key(RowKind.End, keys.Range).Byte((byte)queue).Fixed64((ulong)ticks).ToArray();
 
     private IndexedKey StateOf(ObjectKey key, RowReader row)
     {

@@ -28,7 +28,10 @@ internal enum RowKind : byte
     /// <summary>By bucket and name: the key's state.</summary>
     Name = (byte)'N',
 
-    /// <summary>The same for cells that are not removed. A set that serves as a queue has had far more elements than it has.</summary>
+    /// <summary>By bucket and the key's UTF-8 bytes: the state of a key that has another place in that order.</summary>
+    Utf8Name = (byte)'U',
+
+    /// <summary>The same as by name, for cells that are not removed. A set that serves as a queue has had far more elements than it has.</summary>
     PresentCell = (byte)'P',
 
     /// <summary>With a segment's number in place of the range: what is live in it.</summary>
@@ -86,6 +89,9 @@ internal sealed class RowWriter
     public RowWriter Number(long value) => Advance(Varint.Write((ulong)value, Room(Varint.MaxLength)));
 
     public RowWriter Name(ObjectKey key) => Text(key.Bucket).Byte(0).Text(key.Key);
+
+    public RowWriter Utf8Name(ObjectKey key) =>
+        Text(key.Bucket).Byte(0).Advance(Encoding.UTF8.GetBytes(key.Key, Room(3 * key.Key.Length)));
 
     /// <summary>CESU-8, whose bytes sort like UTF-16 code units. Listings have that order, and UTF-8 has another.</summary>
     public RowWriter Text(ReadOnlySpan<char> text)

@@ -15,6 +15,9 @@ internal readonly record struct BucketTotals(
     /// <summary>Keys that a transaction holds. The row has this only if there are some, so rows without it stay valid.</summary>
     public long Intents { get; init; }
 
+    /// <summary>The heads of partitions that are not tombstones. The same holds for the row.</summary>
+    public long Heads { get; init; }
+
     /// <summary>What stands for a key in checksums and Merkle leaves.</summary>
     public static ulong TermOf(ulong hash, uint digest) => KeyHash.Mix(hash ^ KeyHash.Mix(digest + 1UL));
 
@@ -22,6 +25,7 @@ internal readonly record struct BucketTotals(
         new(row.Number(), row.Number(), row.Number(), row.Number(), row.Number(), row.Number(), row.Number(), row.Fixed64())
         {
             Intents = row.Rest.IsEmpty ? 0 : row.Number(),
+            Heads = row.Rest.IsEmpty ? 0 : row.Number(),
         };
 
     public byte[]? ToRow()
@@ -29,7 +33,7 @@ internal readonly record struct BucketTotals(
         if (this == default) return null;
         var row = RowWriter.Value().Number(Keys).Number(Bytes).Number(Ending).Number(Tombstones).Number(TombstoneBytes).Number(Values)
             .Number(Damaged).Fixed64(Checksum);
-        return (Intents == 0 ? row : row.Number(Intents)).ToArray();
+        return (Heads > 0 ? row.Number(Intents).Number(Heads) : Intents > 0 ? row.Number(Intents) : row).ToArray();
     }
 
     public BucketTotals With(PlacedKey key, ulong term, int sign)
@@ -41,6 +45,7 @@ internal readonly record struct BucketTotals(
             TombstoneBytes + (isTombstone ? bytes : 0), Values, Damaged, Checksum ^ term)
         {
             Intents = Intents + (state.Is(KeyTraits.Intent) ? sign : 0),
+            Heads = Heads + (!isTombstone && PartitionNames.IsHead(state.Key.Key) ? sign : 0),
         };
     }
 }

@@ -26,6 +26,10 @@ internal static class KeySpace
     public static UInt128 PositionOf(ReadOnlySpan<char> bucket, ReadOnlySpan<char> key) =>
         CellNames.IsBucket(bucket) ? KeyPosition.Of(CellNames.OwnerOf(bucket), CellNames.ValueOf(key)) : KeyPosition.Of(bucket, key);
 
+    /// <summary>The same in a bucket that may have partitions. A key lies where the name of its partition would.</summary>
+    public static UInt128 PositionOf(ObjectKey key, string? separator) =>
+        PositionOf(key.Bucket, PartitionNames.PartitionOf(key.Key, separator));
+
     /// <summary>The position of a node's token of a number, from 0: MD5 of <c>node#index</c> in UTF-8.</summary>
     public static UInt128 TokenOf(string node, int index) => Md5.Of(Encoding.UTF8.GetBytes($"{node}#{index}"));
 
@@ -37,7 +41,14 @@ internal static class KeySpace
         return KeyPosition.RangeOf(position, keyRanges);
     }
 
-    /// <summary>The key range of a key.</summary>
+    /// <summary>The key range of a key in a bucket with that separator, or with none.</summary>
+    public static int RangeOf(ObjectKey key, string? separator, int keyRanges) => RangeOf(PositionOf(key, separator), keyRanges);
+
+    /// <summary>True if a key of a bucket that has or had partitions belongs in another range.</summary>
+    public static bool IsMisplaced(ObjectKey key, BucketEntry? bucket, int range, int keyRanges) =>
+        bucket is { WasPartitioned: true } && RangeOf(key, bucket.Properties?.PartitionBy, keyRanges) != range;
+
+    /// <summary>The key range of a key in a bucket without partitions.</summary>
     /// <exception cref="ArgumentException">The bucket contains a NUL, or no cluster is cut into that many key ranges.</exception>
     public static int RangeOf(ReadOnlySpan<char> bucket, ReadOnlySpan<char> key, int keyRanges) =>
         RangeOf(PositionOf(bucket, key), keyRanges);

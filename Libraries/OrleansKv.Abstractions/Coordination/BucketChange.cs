@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json;
 
 namespace OrleansKv.Coordination;
 
@@ -18,7 +19,8 @@ internal enum BucketFields
     Changes = 128,
     Quota = 256,
     Evict = 512,
-    All = 1_023,
+    PartitionBy = 1_024,
+    All = 2_047,
 }
 
 /// <summary>A change of a bucket's properties. Those that it does not name stay.</summary>
@@ -40,7 +42,8 @@ internal sealed record BucketChange(BucketProperties Values, BucketFields Given,
     {
         var text = FormattableString.Invariant($"{bucket.N} {bucket.R} {bucket.W} {bucket.Conflict:d} {bucket.Type:d} ")
             + FormattableString.Invariant($"{bucket.Consistency:d} {bucket.Ttl?.Ticks / TimeSpan.TicksPerMillisecond} ")
-            + FormattableString.Invariant($"{bucket.Changes} {bucket.QuotaBytes}{(bucket.Evicts ? " evict" : "")}");
+            + FormattableString.Invariant($"{bucket.Changes} {bucket.QuotaBytes}{(bucket.Evicts ? " evict" : "")}")
+            + (bucket.PartitionBy is { } separator ? $" by {separator}" : "");
         return Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 12);
     }
 
@@ -48,7 +51,7 @@ internal sealed record BucketChange(BucketProperties Values, BucketFields Given,
         (BucketFields)Each.Where(field => Copy(right, left, field) != left).Sum(static field => (int)field);
 
     public static IEnumerable<string> NamesOf(BucketFields fields) =>
-        Each.Where(field => fields.HasFlag(field)).Select(static field => field.ToString().ToLowerInvariant());
+        Each.Where(field => fields.HasFlag(field)).Select(static field => JsonNamingPolicy.CamelCase.ConvertName(field.ToString()));
 
     /// <summary>None for an unknown name.</summary>
     public static BucketFields FieldOf(string name) =>
@@ -83,6 +86,7 @@ internal sealed record BucketChange(BucketProperties Values, BucketFields Given,
             Changes = Of(BucketFields.Changes).Changes,
             QuotaBytes = Of(BucketFields.Quota).QuotaBytes,
             Evicts = Of(BucketFields.Evict).Evicts,
+            PartitionBy = Of(BucketFields.PartitionBy).PartitionBy,
         };
 
         BucketProperties Of(BucketFields field) => fields.HasFlag(field) ? from : to;

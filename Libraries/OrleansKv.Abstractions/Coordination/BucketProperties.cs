@@ -57,11 +57,18 @@ public sealed record BucketProperties(
     [Id(14)]
     public bool DiscardSiblings { get; init; }
 
+    /// <summary>
+    /// The separator that ends a key's partition; null if the bucket has no partitions. The keys of a partition have the same replicas,
+    /// and are listed in order. It can change only while the bucket is empty.
+    /// </summary>
+    [Id(15)]
+    public string? PartitionBy { get; init; }
+
     /// <summary>Without what belongs to one write of properties.</summary>
     internal BucketProperties WithoutOptions() => this with { KeepsConflictUnderKeys = false, DeadNodes = null, DiscardSiblings = false };
 
     internal BucketProperties AfterDrop() =>
-        new(N, QuorumSize.Quorum, QuorumSize.Quorum, Conflict, Consistency) { IsDropped = true };
+        new(N, QuorumSize.Quorum, QuorumSize.Quorum, Conflict, Consistency) { IsDropped = true, PartitionBy = PartitionBy };
 }
 
 /// <summary>What a bucket promises its readers.</summary>

@@ -10,14 +10,16 @@ internal sealed class BucketKinds
     private const int Capacity = 10_000;
 
     private readonly ConcurrentDictionary<string, bool> _known = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, string> _separators = new(StringComparer.Ordinal);
 
-    /// <summary>Keeps n, the time to live, the change feed, the quota and eviction.</summary>
+    /// <summary>Keeps n, the time to live, the change feed, the quota, eviction and partitions.</summary>
     public static BucketProperties AsLinearizable(BucketProperties found) =>
         new(found.N, QuorumSize.Quorum, QuorumSize.Quorum, KvConflict.LastWriteWins, Consistency.Linearizable, found.Ttl)
         {
             Changes = found.Changes,
             QuotaBytes = found.QuotaBytes,
             Evicts = found.Evicts,
+            PartitionBy = found.PartitionBy,
         };
 
     /// <summary>Throws if the bucket evicts.</summary>
@@ -42,6 +44,17 @@ internal sealed class BucketKinds
 
     /// <summary>Null if no answer has shown it.</summary>
     public bool? IsLinearizable(string bucket) => _known.TryGetValue(bucket, out var known) ? known : null;
+
+    /// <summary>Null if the bucket has no partitions, or no answer has shown them. A wrong guess costs a request one hop.</summary>
+    public string? SeparatorOf(string bucket) => _separators.TryGetValue(bucket, out var separator) ? separator : null;
+
+    public void NoteSeparator(string bucket, string? separator)
+    {
+        if (separator == SeparatorOf(bucket)) return;
+        if (_separators.Count >= Capacity) _separators.Clear();
+        if (separator is null) _separators.TryRemove(bucket, out _);
+        else _separators[bucket] = separator;
+    }
 
     public void Note(string bucket, object? answer)
     {

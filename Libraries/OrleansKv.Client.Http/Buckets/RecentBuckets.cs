@@ -44,6 +44,7 @@ internal sealed class RecentBuckets(IKvClient client, TimeProvider time)
     public BucketProperties Note(string bucket, BucketProperties properties)
     {
         if (_known.Count >= Capacity) _known.Clear();
+        (client as KvClientBase)?.Buckets.NoteSeparator(bucket, properties.PartitionBy);
         _known[bucket] = (properties, time.GetTimestamp());
         return properties;
     }

@@ -8,7 +8,7 @@ public abstract partial class KvClientBase
 {
     private const int MaxCursorLength = 60_000;
 
-    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(60);
+    internal static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(60);
 
     /// <inheritdoc/>
     public async Task<KvChangePage> ReadChangesAsync(

@@ -12,6 +12,9 @@ public sealed record KvDeletion
     /// <summary>What the keys begin with; null for all keys.</summary>
     public string? Prefix { get; init; }
 
+    /// <summary>For a trim of a partition: the first key that stays. Otherwise null.</summary>
+    public string? To { get; init; }
+
     /// <summary>What was written up to this time is deleted.</summary>
     public required DateTimeOffset Cutoff { get; init; }
 

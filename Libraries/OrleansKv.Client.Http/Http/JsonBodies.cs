@@ -22,7 +22,7 @@ internal static class BucketText
             EnumText.Of(properties.Conflict), EnumText.Of(properties.Consistency),
             properties.Ttl is { } ttl ? TargetWriter.TtlOf(ttl) : null,
             properties.Type is { } type ? EnumText.Of(type) : null,
-            properties.Changes, properties.QuotaBytes, properties.Evicts),
+            properties.Changes, properties.QuotaBytes, properties.Evicts, PartitionBy: properties.PartitionBy),
         ClientJson.Default.BucketDocument);
 
     /// <summary>A JSON merge patch.</summary>
@@ -49,6 +49,7 @@ internal static class BucketText
         QuotaBytes = document.Quota,
         Evicts = document.Evict,
         RaisingTo = document.RaisingTo,
+        PartitionBy = document.PartitionBy,
     };
 
     private static JsonElement Quorum(QuorumSize size) => size.Kind == QuorumKind.Count

@@ -59,7 +59,14 @@ internal static class TargetWriter
     public static Uri Keys(string address, string bucket, KvListOptions options, string? after, string? values = null) => List(
         $"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}/keys",
         ("prefix", options.Prefix), ("after", after), ("limit", options.PageSize.ToString(CultureInfo.InvariantCulture)),
-        ("values", values));
+        ("values", values), ("from", options.From), ("to", options.To), ("reverse", options.Reverse ? "true" : null),
+        ("wait", options.Wait > TimeSpan.Zero ? TtlOf(options.Wait) : null));
+
+    public static Uri Append(string address, ObjectKey partition, bool isBatch, KvAppendOptions options) => List(
+        Partition(address, partition) + (isBatch ? "/batch" : ""), ("expect", options.Expect?.ToString(CultureInfo.InvariantCulture)),
+        ("ttl", options.Ttl is not { } ttl ? null : ttl == TimeSpan.Zero ? "none" : TtlOf(ttl)));
+
+    public static Uri Trim(string address, ObjectKey partition, string? to) => List(Partition(address, partition), ("to", to));
 
     public static Uri Bulk(string address, string bucket, KvPutOptions? options) => List(
         $"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}/keys",
@@ -86,6 +93,9 @@ internal static class TargetWriter
         ? string.Create(CultureInfo.InvariantCulture, $"{ttl.Ticks / TimeSpan.TicksPerMillisecond}ms")
         : ttl.TotalSeconds <= MostUnits ? string.Create(CultureInfo.InvariantCulture, $"{ttl.Ticks / TimeSpan.TicksPerSecond}s")
         : string.Create(CultureInfo.InvariantCulture, $"{Math.Ceiling(ttl.TotalMinutes):0}m");
+
+    private static string Partition(string address, ObjectKey partition) =>
+        $"{address}/v1/buckets/{Uri.EscapeDataString(partition.Bucket)}/partitions/{KeyOf(partition.Key)}";
 
     private static Uri List(string path, params (string Name, string? Value)[] parameters)
     {

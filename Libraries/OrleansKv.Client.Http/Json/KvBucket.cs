@@ -59,7 +59,7 @@ public sealed partial class KvBucket<T>
         return default;
     }
 
-    /// <summary>Lists keys with their values, each once, in no meaningful order. It reads one page at a time.</summary>
+    /// <summary>Lists keys with their values, each once, in order only within one partition. It reads one page at a time.</summary>
     /// <param name="options">The prefix, the page size and the token to resume with; null: all keys.</param>
     /// <param name="cancellationToken">Ends the listing.</param>
     public IAsyncEnumerable<KvEntry<T>> ListAsync(KvListOptions? options = null, CancellationToken cancellationToken = default) =>

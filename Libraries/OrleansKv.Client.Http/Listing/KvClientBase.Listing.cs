@@ -1,5 +1,6 @@
 using OrleansKv.Client.Requests;
 using OrleansKv.Client.Transport;
+using OrleansKv.Replicas;
 
 namespace OrleansKv.Client;
 
@@ -21,8 +22,8 @@ public abstract partial class KvClientBase
     {
         var sent = RequestCheck.List(bucket, options);
         return await ReadPageAsync(
-            "list-keys", sent.After, (address, after, token) => NamesAsync(_transport.ListKeysAsync(address, bucket, sent, after, token)),
-            cancellationToken);
+            CallOf("list-keys", bucket, sent), sent.After,
+            (address, after, token) => NamesAsync(_transport.ListKeysAsync(address, bucket, sent, after, token)), cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -31,8 +32,8 @@ public abstract partial class KvClientBase
     {
         var sent = RequestCheck.List(bucket, options);
         return await ReadPageAsync(
-            "list-values", sent.After, (address, after, token) => _transport.ListValuesAsync(address, bucket, sent, after, token),
-            cancellationToken);
+            CallOf("list-values", bucket, sent), sent.After,
+            (address, after, token) => _transport.ListValuesAsync(address, bucket, sent, after, token), cancellationToken);
     }
 
     private static async Task<KvPage<string>> NamesAsync(Task<ListPage> read)
@@ -42,15 +43,22 @@ public abstract partial class KvClientBase
     }
 
     private Task<KvPage<string>> ListBucketsPageAsync(KvListOptions options, CancellationToken cancellationToken) => ReadPageAsync(
-        "list-buckets", options.After, (address, after, token) => NamesAsync(_transport.ListBucketsAsync(address, after, token)),
-        cancellationToken);
+        CallOf("list-buckets", "", new()), options.After,
+        (address, after, token) => NamesAsync(_transport.ListBucketsAsync(address, after, token)), cancellationToken);
+
+    /// <summary>A listing of one partition goes to its replicas.</summary>
+    private Call CallOf(string operation, string bucket, KvListOptions options)
+    {
+        var isInPartition = Buckets.SeparatorOf(bucket) is { } separator
+            && options.Prefix?.Contains(separator, StringComparison.Ordinal) == true;
+        ObjectKey? key = isInPartition ? new(bucket, options.Prefix!) : null;
+        return new Call(operation, key, null, IsWrite: false, MayRepeat: true) { Wait = options.Wait };
+    }
 
     /// <summary>Skips empty pages, which a caller could take for the end. Each page is retried by itself.</summary>
     private async Task<KvPage<T>> ReadPageAsync<T>(
-        string operation, string? after, Func<string, string?, CancellationToken, Task<KvPage<T>>> list,
-        CancellationToken cancellationToken)
+        Call call, string? after, Func<string, string?, CancellationToken, Task<KvPage<T>>> list, CancellationToken cancellationToken)
     {
-        var call = new Call(operation, null, null, IsWrite: false, MayRepeat: true);
         while (true)
         {
             var page = await _runner.RunAsync(call, (address, token) => list(address, after, token), static _ => 0, cancellationToken);

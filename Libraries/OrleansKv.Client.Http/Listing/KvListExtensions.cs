@@ -5,7 +5,7 @@ namespace OrleansKv.Client;
 /// <summary>Listings that follow their pages to the end.</summary>
 public static class KvListExtensions
 {
-    /// <summary>Lists keys with their values, each once, in no meaningful order. It reads one page at a time.</summary>
+    /// <summary>Lists keys with their values, each once, in order only within one partition. It reads one page at a time.</summary>
     /// <param name="client">The client.</param>
     /// <param name="bucket">The bucket.</param>
     /// <param name="options">The prefix, the page size and the token to resume with; null: all keys.</param>

@@ -57,6 +57,12 @@ internal static class RequestCheck
         Bucket(bucket);
         options ??= new KvListOptions();
         var after = string.IsNullOrEmpty(options.After) ? null : options.After;
+        if (options.Wait < TimeSpan.Zero || options.Wait > KvClientBase.MaxWait)
+            throw KvErrors.Invalid($"The wait must be 0 to 60 seconds; it is {options.Wait}.");
+        // It may be a key with one more character.
+        if (options.From is { } from && BytesOf(from) is not <= MaxKeyBytes + 1)
+            throw KvErrors.Invalid($"From must be valid Unicode text of at most {MaxKeyBytes} bytes as UTF-8.");
+        if (options.To is { } to) Key(bucket, to);
         return options with { Prefix = Prefix(options.Prefix), PageSize = PageSize(options.PageSize), After = after };
     }
 

@@ -176,7 +176,7 @@ internal sealed partial class RequestRunner(
         if (transport is HttpTransport { Discovers: true } http) await DiscoverAsync(http, cancellationToken);
         // A call without a key needs no ring, but it needs the other nodes once the endpoints are gone.
         var table = call.Key is not null || ring.Discovered is not null ? await ring.GetAsync(cancellationToken) : null;
-        var homes = call.Key is { } key && table is not null ? table.HomesOf(key) : [];
+        var homes = call.Key is { } key && table is not null ? table.HomesOf(key, Buckets.SeparatorOf(key.Bucket)) : [];
         return new RequestAddresses(transport, homes, Interlocked.Increment(ref _turn), unreachable, slow, ring.Discovered);
     }
 

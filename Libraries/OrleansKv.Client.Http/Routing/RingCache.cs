@@ -1,6 +1,7 @@
 using System.Numerics;
 using OrleansKv.Client.Telemetry;
 using OrleansKv.Client.Transport;
+using OrleansKv.Partitions;
 using OrleansKv.Replicas;
 using OrleansKv.Topology.Ring;
 
@@ -167,5 +168,6 @@ internal sealed class RingTable
     /// <summary>
     /// The nodes of a key's home replicas, in the order of preference; by the default N. A bucket with fewer has the first of them, and the first is asked first.
     /// </summary>
-    public ImmutableArray<string> HomesOf(ObjectKey key) => _homes[KeyPosition.RangeOf(KeyPosition.Of(key.Bucket, key.Key), _homes.Length)];
+    public ImmutableArray<string> HomesOf(ObjectKey key, string? separator = null) =>
+        _homes[KeyPosition.RangeOf(KeyPosition.Of(key.Bucket, PartitionNames.PartitionOf(key.Key, separator)), _homes.Length)];
 }

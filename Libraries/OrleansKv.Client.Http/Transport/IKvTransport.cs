@@ -35,6 +35,11 @@ internal interface IKvTransport : IAsyncDisposable
 
     Task<StepResult[]> TransactAsync(string address, TransactionStep[] steps, string? id, CancellationToken cancellationToken);
 
+    Task<KvAppendResult> AppendAsync(
+        string address, ObjectKey partition, ReadOnlyMemory<byte>[] values, KvAppendOptions options, CancellationToken cancellationToken);
+
+    Task TrimAsync(string address, ObjectKey partition, string? to, CancellationToken cancellationToken);
+
     Task<KvDeletion> StartDeletionAsync(
         string address, string bucket, KvDeletionScope scope, string? prefix, CancellationToken cancellationToken);
 

@@ -16,5 +16,6 @@ public abstract partial class KvClientBase
     /// <inheritdoc/>
     public IAsyncEnumerable<KvBucketUsage> ListBucketUsageAsync(CancellationToken cancellationToken = default) =>
         KvListExtensions.FollowAsync(
-            null, (page, token) => ReadPageAsync("list-usage", page.After, _transport.ListUsageAsync, token), cancellationToken);
+            null, (page, token) => ReadPageAsync(CallOf("list-usage", "", new()), page.After, _transport.ListUsageAsync, token),
+            cancellationToken);
 }

@@ -22,6 +22,7 @@ internal sealed partial class OrleansTransport
         Id = status.Id,
         Scope = (KvDeletionScope)status.Scope,
         Prefix = status.Prefix,
+        To = status.To,
         Cutoff = status.Cutoff,
         State = (KvDeletionState)status.State,
         Percent = status.Percent,

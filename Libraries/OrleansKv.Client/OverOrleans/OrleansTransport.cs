@@ -125,7 +125,7 @@ internal sealed partial class OrleansTransport(
     public async Task<KvPage<KvEntry>> ListValuesAsync(
         string address, string bucket, KvListOptions options, string? after, CancellationToken cancellationToken)
     {
-        var request = new KeyListRequest(bucket, options.Prefix, after, options.PageSize);
+        var request = await AwaitPageAsync(address, bucket, options, after, cancellationToken);
         var page = await CallAsync<IListingGrain, ValuePage>(
             address, grain => grain.ListValuesAsync(request, cancellationToken), cancellationToken);
         var error = page.Error is null ? null : CoordinatorErrors.Of(page.Error, 0);
@@ -136,7 +136,7 @@ internal sealed partial class OrleansTransport(
 
     public async Task<ListPage> ListKeysAsync(string address, string bucket, KvListOptions options, string? after, CancellationToken cancellationToken)
     {
-        var request = new KeyListRequest(bucket, options.Prefix, after, options.PageSize);
+        var request = await AwaitPageAsync(address, bucket, options, after, cancellationToken);
         return PageOf(await CallAsync<IListingGrain, NamePage>(address, grain => grain.ListKeysAsync(request, cancellationToken), cancellationToken));
     }
 

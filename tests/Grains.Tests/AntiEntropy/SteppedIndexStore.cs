@@ -52,7 +52,8 @@ internal sealed class SteppedIndexStore : INodeStore, IRangeStore, IOrderedIndex
 
     public bool TryGet(ReadOnlySpan<byte> key, out byte[]? value) => _rows.TryGet(key, out value);
 
-    public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end) => new CountedCursor(this, _rows.Seek(from, end));
+    public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, bool isReverse = false) =>
+        new CountedCursor(this, _rows.Seek(from, end, isReverse));
 
     public void Write(ReadOnlySpan<KeyValuePair<byte[], byte[]?>> rows) => _rows.Write(Fault is null ? rows : throw Fault);
 

@@ -52,7 +52,8 @@ internal sealed class CountingIndex(IOrderedIndex inner) : IOrderedIndex
 
     public bool TryGet(ReadOnlySpan<byte> key, out byte[]? value) => inner.TryGet(key, out value);
 
-    public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end) => new Cursor(this, inner.Seek(from, end));
+    public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, bool isReverse = false) =>
+        new Cursor(this, inner.Seek(from, end, isReverse));
 
     public void Write(ReadOnlySpan<KeyValuePair<byte[], byte[]?>> rows) => inner.Write(rows);
 

@@ -58,6 +58,13 @@ internal sealed class FakeTransport(params string[] endpoints) : IKvTransport
     public Task<StepResult[]> TransactAsync(string address, TransactionStep[] steps, string? id, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
+    public Task<KvAppendResult> AppendAsync(
+        string address, ObjectKey partition, ReadOnlyMemory<byte>[] values, KvAppendOptions options, CancellationToken cancellationToken) =>
+        throw new NotSupportedException();
+
+    public Task TrimAsync(string address, ObjectKey partition, string? to, CancellationToken cancellationToken) =>
+        throw new NotSupportedException();
+
     public Task<KvDeletion> StartDeletionAsync(
         string address, string bucket, KvDeletionScope scope, string? prefix, CancellationToken cancellationToken) =>
         throw new NotSupportedException();

@@ -53,6 +53,7 @@ internal sealed class AuditedCalls(IAuditTrail trail, TimeProvider time)
             (_, [string bucket, DeletionScope.Bucket, _]) => $"drop the bucket '{bucket}'",
             (_, [string bucket, DeletionScope.Keys, _]) => $"delete all keys of the bucket '{bucket}'",
             (_, [string bucket, DeletionScope.Prefix, _]) => $"delete the keys with a prefix in the bucket '{bucket}'",
+            (nameof(IDeletionGrain.TrimAsync), [string bucket, _, _]) => $"delete keys of a partition in the bucket '{bucket}'",
             (_, [AccessKey key]) => $"add the access key '{key.Name}' ({key.Id}): {GrantsOf(key)}",
             (nameof(IAccessGrain.WithdrawAsync), [string id]) => $"withdraw the access key {KeyOf(id, result)}",
             (_, [string id, KeyLimits limits]) =>
@@ -120,7 +121,7 @@ internal sealed class AuditedCalls(IAuditTrail trail, TimeProvider time)
             $" consistency={EnumText.Of(bucket.Consistency)}",
             bucket.Type is { } type ? $" type={EnumText.Of(type)}" : "", bucket.Ttl is { } ttl ? $" ttl={TtlText.Of(ttl)}" : "",
             bucket.Changes ? " changes=true" : "", bucket.QuotaBytes is { } quota ? $" quota={quota}" : "",
-            bucket.Evicts ? " evict=true" : "");
+            bucket.Evicts ? " evict=true" : "", bucket.PartitionBy is { } separator ? $" partitionBy={separator}" : "");
 
     private static string GrantsOf(AccessKey key) => key.Grants.IsDefault ? "" : string.Join(
         "; ", key.Grants.Select(static grant => $"{grant.Rights.ToString().ToLowerInvariant()} {grant.Buckets ?? "the cluster"}"));

@@ -36,6 +36,9 @@ internal sealed class ClientAdmission(AdmissionControl admission, RecentOverload
         DataDelete delete => new("delete", delete.Key, delete.Timeout),
         DataRead read => new("get", read.Key, read.Timeout),
         KeyListRequest list => new("list", new(list.Bucket, null!), null),
+        AppendRequest { Values.IsDefaultOrEmpty: false } append =>
+            new("append", new(append.Bucket, append.Partition), append.Timeout, append.Bytes(), append.Values.Length),
+        TrimRequest trim => new("trim", new(trim.Bucket, trim.Partition), trim.Timeout),
         BulkRequest { Puts: [var first, ..] } bulk => new(
             "bulk", new(bulk.Bucket, first.Key), bulk.Timeout, bulk.Puts.Sum(static put => (long)put.Value.Length), bulk.Puts.Length,
             bulk.NotAfter),
@@ -56,6 +59,8 @@ internal sealed class ClientAdmission(AdmissionControl admission, RecentOverload
             nameof(NamePage) => new NamePage(error, [], null),
             nameof(ValuePage) => new ValuePage(error, [], null),
             nameof(BulkResult) => new BulkResult(error, []),
+            nameof(AppendResult) => new AppendResult(error, []),
+            nameof(TrimResult) => new TrimResult(error),
             nameof(ImportResult) => new ImportResult(error, []),
             _ => ClientTransactions.NotRun((TransactionRequest)context.Request.GetArgument(0)!, error),
         };
@@ -120,6 +125,8 @@ internal sealed class ClientAdmission(AdmissionControl admission, RecentOverload
         DataDelete delete => delete with { Timeout = timeout },
         DataRead read => read with { Timeout = timeout },
         BulkRequest bulk => bulk with { Timeout = timeout },
+        AppendRequest append => append with { Timeout = timeout },
+        TrimRequest trim => trim with { Timeout = timeout },
         _ => (TransactionRequest)request with { Timeout = timeout },
     };
 

@@ -126,7 +126,7 @@ internal sealed class ClientCallCheck(AccessLookup access, ClientAddresses addre
         if (state == AccessState.Off) return null;
         if (request is TransactionRequest { Operations.IsDefault: false } transaction) CheckEach(transaction.Operations, key!);
         var tells = request is PutRequest { Precondition: not null } or DeleteRequest { Precondition: not null }
-            or DataUpdate { WithValue: true } or BulkRequest { HasCondition: true };
+            or DataUpdate { WithValue: true } or BulkRequest { HasCondition: true } or AppendRequest { Expect: not null };
         if (tells && !key!.Allows(AccessNeed.Read, bucket))
         {
             throw new AccessRefusedException(
@@ -147,6 +147,9 @@ internal sealed class ClientCallCheck(AccessLookup access, ClientAddresses addre
         DataRead read => read.Key.Bucket,
         BulkRequest bulk => bulk.Bucket,
         KeyListRequest list => list.Bucket,
+        AppendRequest append => append.Bucket,
+        TrimRequest trim => trim.Bucket,
+        WaitRequest wait => wait.Listing?.Bucket,
         ObjectKey key => key.Bucket,
         string bucket => bucket,
         _ => null,

@@ -201,7 +201,7 @@ internal sealed class JournalGrain(
 
         async ValueTask NumberAsync(ObjectKey key, long expiry)
         {
-            var range = KeySpace.RangeOf(key.Bucket, key.Key, peers.Ring.Snapshot.KeyRanges);
+            var range = peers.RangeOf(key);
             var reply = await ReadAsync(key.Bucket, new WantedKey(key.Key, range, peers.Ring.Snapshot.VersionOf(range)));
             if (reply.Set is { } set && JournalEntry.NextExpiry(key, set, expiry - 1) == expiry && numbered.Add(key))
                 journals.Begin(range, key, held: null, peers.Deletions.Apply(key, set), CommitCause.Expiry)?.End(isStored: true);

@@ -47,7 +47,8 @@ internal sealed class MemoryIndex : IOrderedIndex
         return true;
     }
 
-    public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end) => new Cursor(Root, from, end.ToArray());
+    public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, bool isReverse = false) =>
+        isReverse ? new ReverseCursor(Root, from.ToArray(), end.ToArray()) : new Cursor(Root, from, end.ToArray());
 
     public void Write(ReadOnlySpan<Row> rows)
     {
@@ -209,6 +210,42 @@ internal sealed class MemoryIndex : IOrderedIndex
         {
             for (; length >= 0x80; length >>= 7) to.Write([(byte)(length | 0x80)]);
             to.Write([(byte)length]);
+        }
+    }
+
+    private sealed class ReverseCursor(Page root, byte[] from, byte[] end) : IRowCursor
+    {
+        private readonly Stack<PackedRow> _left = new();
+        private byte[] _rows = [];
+        private PackedRow _row;
+
+        public ReadOnlySpan<byte> Key => _row.KeyIn(_rows);
+
+        public ReadOnlySpan<byte> Value => _rows.AsSpan(_row.Value.._row.End);
+
+        public bool MoveNext()
+        {
+            if (_left.Count == 0) Descend(_rows.Length == 0 ? end : Key);
+            return _left.TryPop(out _row) && Key.SequenceCompareTo(from) >= 0;
+        }
+
+        public void Dispose()
+        {
+        }
+
+        /// <summary>Takes the rows before a key, from the last leaf that has any.</summary>
+        private void Descend(ReadOnlySpan<byte> key)
+        {
+            var page = root;
+            while (page.Children is { } children)
+            {
+                var child = ChildFor(children, key);
+                page = children[child > 0 && children[child].FirstKey.SequenceEqual(key) ? child - 1 : child];
+            }
+
+            var behind = PackedRow.Find(page.Rows, key);
+            for (var at = 0; at < behind; at = _left.Peek().End) _left.Push(PackedRow.At(page.Rows, at));
+            _rows = page.Rows;
         }
     }
 

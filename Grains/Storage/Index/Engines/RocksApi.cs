@@ -112,6 +112,9 @@ internal static class RocksApi
     internal static extern void rocksdb_readoptions_set_iterate_upper_bound(nint options, nint key, nint length);
 
     [DllImport(Library)]
+    internal static extern void rocksdb_readoptions_set_iterate_lower_bound(nint options, nint key, nint length);
+
+    [DllImport(Library)]
     internal static extern nint rocksdb_writeoptions_create();
 
     [DllImport(Library)]
@@ -185,6 +188,12 @@ internal static class RocksApi
 
     [DllImport(Library)]
     internal static extern void rocksdb_iter_next(nint iterator);
+
+    [DllImport(Library)]
+    internal static extern void rocksdb_iter_seek_to_last(nint iterator);
+
+    [DllImport(Library)]
+    internal static extern void rocksdb_iter_prev(nint iterator);
 
     [DllImport(Library)]
     internal static extern byte rocksdb_iter_valid(nint iterator);

@@ -9,20 +9,23 @@ internal sealed partial class RocksIndex
     private sealed class Cursor : IRowCursor
     {
         private readonly RocksIndex _index;
-        private readonly nint _end, _options, _iterator;
+        private readonly nint _bounds, _options, _iterator;
+        private readonly bool _isReverse;
         private byte[]? _from;
         private byte[] _row = [];
         private int _keyLength, _valueLength;
         private bool _isFreed;
 
-        public Cursor(RocksIndex index, nint db, byte[] from, byte[] end)
+        public Cursor(RocksIndex index, nint db, byte[] from, byte[] end, bool isReverse)
         {
-            (_index, Db, _from) = (index, db, from);
+            (_index, Db, _from, _isReverse) = (index, db, from, isReverse);
             if (db == 0 || from.AsSpan().SequenceCompareTo(end) >= 0) return;
-            (_end, _options) = (Marshal.AllocHGlobal(end.Length), rocksdb_readoptions_create());
-            Marshal.Copy(end, 0, _end, end.Length);
+            (_bounds, _options) = (Marshal.AllocHGlobal(end.Length + from.Length), rocksdb_readoptions_create());
+            Marshal.Copy(end, 0, _bounds, end.Length);
+            Marshal.Copy(from, 0, _bounds + end.Length, from.Length);
             // With the bound, a scan does not walk over deleted rows beyond its end.
-            rocksdb_readoptions_set_iterate_upper_bound(_options, _end, end.Length);
+            rocksdb_readoptions_set_iterate_upper_bound(_options, _bounds, end.Length);
+            if (isReverse) rocksdb_readoptions_set_iterate_lower_bound(_options, _bounds + end.Length, from.Length);
             _iterator = rocksdb_create_iterator(db, _options);
         }
 
@@ -37,9 +40,7 @@ internal sealed partial class RocksIndex
             using var call = _index.Enter();
             if (_isFreed) throw new IOException("The index was cleared during a scan.");
             if (_iterator == 0) return false;
-            if (_from is not null) rocksdb_iter_seek(_iterator, _from, _from.Length);
-            else if (rocksdb_iter_valid(_iterator) != 0) rocksdb_iter_next(_iterator);
-            _from = null;
+            Step();
             if (rocksdb_iter_valid(_iterator) == 0)
             {
                 nint error = 0;
@@ -74,7 +75,17 @@ internal sealed partial class RocksIndex
             if (_iterator == 0) return;
             rocksdb_iter_destroy(_iterator);
             rocksdb_readoptions_destroy(_options);
-            Marshal.FreeHGlobal(_end);
+            Marshal.FreeHGlobal(_bounds);
+        }
+
+        private void Step()
+        {
+            if (_from is null && rocksdb_iter_valid(_iterator) == 0) return;
+            if (_from is null && _isReverse) rocksdb_iter_prev(_iterator);
+            else if (_from is null) rocksdb_iter_next(_iterator);
+            else if (_isReverse) rocksdb_iter_seek_to_last(_iterator);
+            else rocksdb_iter_seek(_iterator, _from, _from.Length);
+            _from = null;
         }
     }
 }

@@ -81,10 +81,10 @@ internal sealed partial class RocksIndex : IOrderedIndex
         return error == 0;
     }
 
-    public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end)
+    public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, bool isReverse = false)
     {
         using var call = Enter();
-        var cursor = new Cursor(this, Db, from.ToArray(), end.ToArray());
+        var cursor = new Cursor(this, Db, from.ToArray(), end.ToArray(), isReverse);
         lock (_cursors) _cursors.Add(cursor);
         return cursor;
     }

@@ -41,7 +41,8 @@ internal sealed record BucketDocument(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool Changes,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? Quota,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool Evict,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] int? RaisingTo = null);
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] int? RaisingTo = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? PartitionBy = null);
 
 /// <summary>A page of the list of buckets.</summary>
 internal sealed record BucketsDocument([property: JsonRequired] string[] Buckets, string? Next);

@@ -65,11 +65,11 @@ internal sealed class FakeIndex(Action<string>? before = null)
             return isKnown;
         }
 
-        public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end)
+        public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, bool isReverse = false)
         {
             Enter();
             files.Seeks++;
-            return _rows.Seek(from, end);
+            return _rows.Seek(from, end, isReverse);
         }
 
         public void Write(ReadOnlySpan<KeyValuePair<byte[], byte[]?>> rows)

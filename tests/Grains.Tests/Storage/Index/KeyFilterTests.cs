@@ -75,7 +75,8 @@ public sealed class KeyFilterTests
 
         public bool TryGet(ReadOnlySpan<byte> key, out byte[]? value) => inner.TryGet(key, out value);
 
-        public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end) => new Cursor(inner.Seek(from, end), DuringScan);
+        public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, bool isReverse = false) =>
+            new Cursor(inner.Seek(from, end, isReverse), DuringScan);
 
         public void Write(ReadOnlySpan<KeyValuePair<byte[], byte[]?>> rows) => inner.Write(rows);
 

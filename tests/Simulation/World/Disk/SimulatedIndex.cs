@@ -19,8 +19,8 @@ internal sealed class SimulatedIndex(SimulatedDisk disk, TimeProvider clock) : I
         return !disk.IsIndexDamaged && (IsInstant || disk.Random.Chance(0.5)) && _rows.TryGet(key, out value);
     }
 
-    public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end) =>
-        _running > 0 ? Rows().Seek(from, end) : throw new InvalidOperationException("A scan outside RunAsync would block a grain.");
+    public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, bool isReverse = false) =>
+        _running > 0 ? Rows().Seek(from, end, isReverse) : throw new InvalidOperationException("A scan outside RunAsync would block a grain.");
 
     public void Write(ReadOnlySpan<KeyValuePair<byte[], byte[]?>> rows)
     {
