@@ -3,6 +3,7 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Partitions;
+using OrleansKv.Primitives.Consensus;
 using OrleansKv.Primitives.Crdts;
 using OrleansKv.Primitives.Versioning;
 using OrleansKv.Services.Backup;
@@ -39,17 +40,21 @@ internal sealed class BucketComparison(RestoreSelection selection, BucketPropert
     private readonly RecordSpool _spool = new();
     private readonly IOrderedIndex _rows = ScratchIndex.Open();
 
+    /// <summary>Each side's heads with open trims, by their partitions. The records that those have taken count as deleted.</summary>
+    private readonly Dictionary<string, PartitionHead> _liveTrims = [], _savedTrims = [];
+
     /// <summary>The bucket that the records are in.</summary>
     public string StoredAs { get; } = bucket.Type is null ? selection.Bucket! : CellNames.BucketOf(selection.Bucket!);
 
     /// <summary>Safe for concurrent use. All live records come before the first of the backup.</summary>
-    public void AddLive(IEnumerable<KeyVersions> records) => Add(records, (_, record, contents, digest) =>
-        contents.IsDefault ? new() { LivePlace = _spool.Add(record) } : new() { Live = digest });
+    public void AddLive(IEnumerable<KeyVersions> records) => Add(records, _liveTrims, (_, record, contents, digest) =>
+        contents.IsDefault ? new() { LivePlace = _spool.Add(record) } : new() { Live = digest, LiveRevision = RevisionOf(record) });
 
     /// <inheritdoc cref="AddLive"/>
-    public void AddSaved(IEnumerable<KeyVersions> records) => Add(records, (name, record, contents, digest) =>
+    public void AddSaved(IEnumerable<KeyVersions> records) => Add(records, _savedTrims, (name, record, contents, digest) =>
     {
         var row = _rows.Get(name) is { } bytes ? MemoryMarshal.Read<Row>(bytes) : default;
+        row = WithoutTrimmed(record.Key.Key, row) with { SavedRevision = RevisionOf(record) };
         return contents.IsDefault ? row with { SavedPlace = _spool.Add(record) }
             : row.Live == digest ? row with { Saved = digest }
             : row with { Saved = digest, SavedPlace = _spool.Add(ReplaceRequest.RecordOf(record.Key, contents)) };
@@ -97,19 +102,46 @@ internal sealed class BucketComparison(RestoreSelection selection, BucketPropert
         if (group.Count > 0) yield return group;
     }
 
+    private long RevisionOf(KeyVersions record) =>
+        bucket.PartitionBy is not null && RegisterRecords.ProposalOf(record.Set) is { } held ? RegisterNotes.Read(held.Notes).Revision : 0;
+
+    private Row WithoutTrimmed(string key, Row row)
+    {
+        if (_liveTrims.Count + _savedTrims.Count == 0) return row;
+        var partition = PartitionNames.PartitionOf(key, bucket.PartitionBy).ToString();
+        return row with
+        {
+            Live = IsTrimmed(_liveTrims, row.LiveRevision) ? 0 : row.Live,
+            Saved = IsTrimmed(_savedTrims, row.SavedRevision) ? 0 : row.Saved,
+        };
+
+        bool IsTrimmed(Dictionary<string, PartitionHead> heads, long revision) =>
+            heads.GetValueOrDefault(partition)?.CoverOf(key).Revision is > 0 and var upTo && revision <= upTo;
+    }
+
     private bool IsCounter(string name) => bucket.Type is not null && CellNames.TypeOf(name) == DataType.Counter;
 
     private string FirstOf(string share) => CellNames.FirstOf((StoredAs, share)).Key;
 
     /// <summary>The cell of a counter gets no contents: what it comes to depends on the other cells.</summary>
-    private void Add(IEnumerable<KeyVersions> records, Func<byte[], KeyVersions, ImmutableArray<ValueContent>, UInt128, Row> rowOf)
+    private void Add(
+        IEnumerable<KeyVersions> records, Dictionary<string, PartitionHead> trims,
+        Func<byte[], KeyVersions, ImmutableArray<ValueContent>, UInt128, Row> rowOf)
     {
         var isLinearizable = bucket.Consistency == Consistency.Linearizable;
+        var areHeads = records
+            .Where(record => record.Key.Bucket == StoredAs && selection.Takes(record.Key) && record.Set.IsRegister() == isLinearizable)
+            .ToLookup(static record => PartitionNames.IsHead(record.Key.Key));
+        // A head itself stays as it is, so that no number is used twice.
+        foreach (var (key, set) in areHeads[true].Where(record => PartitionHead.Fits(record, bucket)))
+        {
+            if (PartitionHead.Read(set.Siblings[0].Content) is not { Trims.IsEmpty: false } head) continue;
+            // The start of a restored head says nothing of the keys beside it.
+            lock (_lock) trims[PartitionNames.PartitionOf(key.Key, bucket.PartitionBy).ToString()] = head with { Start = null };
+        }
+
         var shown = (
-            from record in records
-            where record.Key.Bucket == StoredAs && selection.Takes(record.Key) && record.Set.IsRegister() == isLinearizable
-            // A head stays as it is, so that no number is used twice.
-            where !PartitionNames.IsHead(record.Key.Key)
+            from record in areHeads[false]
             let contents = IsCounter(record.Key.Key) ? default
                 : bucket.Type is null ? ShownContents.OfKey(record.Set, bucket.Conflict, now)
                 : ShownContents.OfCell(record.Set, now)
@@ -130,7 +162,11 @@ internal sealed class BucketComparison(RestoreSelection selection, BucketPropert
     {
         // No UTF-8 text has the last byte.
         using var cursor = _rows.Seek([0], [byte.MaxValue]);
-        while (cursor.MoveNext()) yield return (Encoding.UTF8.GetString(cursor.Key), MemoryMarshal.Read<Row>(cursor.Value));
+        while (cursor.MoveNext())
+        {
+            var name = Encoding.UTF8.GetString(cursor.Key);
+            yield return (name, WithoutTrimmed(name, MemoryMarshal.Read<Row>(cursor.Value)));
+        }
     }
 
     /// <summary>Makes one part of a key, a register, an element, or all cells of a counter.</summary>
@@ -149,7 +185,8 @@ internal sealed class BucketComparison(RestoreSelection selection, BucketPropert
     }
 
     /// <summary>A digest is 0 where that side has no value.</summary>
-    private readonly record struct Row(UInt128 Live, UInt128 Saved, SpoolPlace LivePlace, SpoolPlace SavedPlace);
+    private readonly record struct Row(
+        UInt128 Live, UInt128 Saved, SpoolPlace LivePlace, SpoolPlace SavedPlace, long LiveRevision, long SavedRevision);
 
     private sealed record Part(UInt128 Live, UInt128 Saved, Func<KeyVersions> Record);
 }

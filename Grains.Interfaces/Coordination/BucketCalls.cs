@@ -40,8 +40,21 @@ internal sealed record BucketCopies([property: Id(0)] string Bucket, [property: 
 /// <summary>Reaches <see cref="IBucketGrain"/> through a coordinator.</summary>
 internal static class BucketCalls
 {
-    public static ValueTask<ChangedBucket> ChangeBucketAsync(
-        this ICoordinatorGrain coordinator, string bucket, BucketChange change, CancellationToken cancellationToken) =>
-        (coordinator as IBucketGrain ?? coordinator.AsReference<IBucketGrain>())
+    public static async ValueTask<ChangedBucket> ChangeBucketAsync(
+        this ICoordinatorGrain coordinator, string bucket, BucketChange change, CancellationToken cancellationToken)
+    {
+        var changed = await (coordinator as IBucketGrain ?? coordinator.AsReference<IBucketGrain>())
             .ChangeAsync(bucket, BucketChangeRequest.Of(change), cancellationToken);
+        return change.Given.HasFlag(BucketFields.PartitionBy) ? changed with { Result = Check(changed.Result, change.Values) } : changed;
+    }
+
+    /// <summary>A node of an earlier release does not see the property, and so cannot refuse it.</summary>
+    public static BucketResult Check(BucketResult result, BucketProperties wanted) =>
+        wanted.PartitionBy is null || result.Properties is not { PartitionBy: null } ? result : result with
+        {
+            Error = new(
+                KvErrorCode.InvalidArgument,
+                "partitionBy needs an upgrade of all nodes. A node of an earlier release has set only the other properties."),
+            Properties = null,
+        };
 }

@@ -38,6 +38,9 @@ public sealed class KvException : Exception
     /// <summary>What became of each replica; empty where none was asked.</summary>
     public ImmutableArray<ReplicaOutcome> Replicas { get; init; } = [];
 
+    /// <summary>After an append's <see cref="KvAppendOptions.Expect"/> has failed: the partition's last number. Otherwise null.</summary>
+    public long? LastNumber { get; internal set; }
+
     /// <summary>How long the server asks to wait before another try; null when it does not say.</summary>
     public TimeSpan? RetryAfter { get; init; }
 

@@ -2,6 +2,7 @@ using OrleansKv.Benchmarks;
 using OrleansKv.Benchmarks.Changes;
 using OrleansKv.Benchmarks.Http;
 using OrleansKv.Benchmarks.Neighbors;
+using OrleansKv.Benchmarks.Partitions;
 using OrleansKv.Benchmarks.Peers;
 using OrleansKv.Benchmarks.Ring;
 using OrleansKv.Benchmarks.Sick;
@@ -37,6 +38,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["sick"] = SickBenchmark.RunAsync,
     ["neighbors"] = NeighborsBenchmark.RunAsync,
     ["several"] = SeveralBenchmark.RunAsync,
+    ["partitions"] = PartitionsBenchmark.RunAsync,
     ["order"] = OrderBenchmark.RunAsync,
 };
 

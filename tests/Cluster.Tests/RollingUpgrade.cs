@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text.Json;
 using OrleansKv.Cluster.Catalog;
 
@@ -71,7 +72,18 @@ internal sealed class RollingUpgrade(ProcessCluster cluster, string released) : 
             _written.AddRange(load.Acknowledged);
             await transfers.StopAndCheckAsync();
             await CountByTransactionsAsync();
+            await AskForPartitionsAsync(areAllowed: level >= 3);
             Assert.Equal(Nodes.Select(_ => level), await LevelsAsync());
+        }
+    }
+
+    /// <summary>An earlier release would place the keys elsewhere. So no process, old or new, takes the property before all know it.</summary>
+    private async Task AskForPartitionsAsync(bool areAllowed)
+    {
+        foreach (var node in Nodes)
+        {
+            var (status, body) = await ApiOf(node).SendAsync(HttpMethod.Put, $"buckets/{Guid.NewGuid():n}", new { partitionBy = "/" });
+            Assert.True(areAllowed ? status == HttpStatusCode.OK : status is HttpStatusCode.BadRequest or HttpStatusCode.Conflict, body);
         }
     }
 

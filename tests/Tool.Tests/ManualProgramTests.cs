@@ -7,7 +7,7 @@ public sealed class ManualProgramTests(BuiltPackages packages)
 {
     [Theory]
     [InlineData("OrleansKv.Client.Http", "README.md", "docs/start/tutorial.md", "docs/develop/typed-buckets.md")]
-    [InlineData("OrleansKv.Client.Http", "docs/develop/changes.md")]
+    [InlineData("OrleansKv.Client.Http", "docs/develop/changes.md", "docs/develop/partitions.md")]
     [InlineData("OrleansKv.Caching", "Libraries/OrleansKv.Caching/README.md")]
     public async Task A_program_prints_what_its_page_says(string package, params string[] pages)
     {

@@ -215,7 +215,10 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
             : ConsensusReply.Ok with { Keys = page };
     }
 
-    /// <summary>The answer's number is the checksum of all the bucket's records here. It counts only if the revision is 1.</summary>
+    /// <summary>
+    /// The answer's number is the checksum of all the bucket's records here. It counts only if the revision is 1. Records up to the reply's
+    /// ballot may be copies (invariant 7).
+    /// </summary>
     private async ValueTask<ConsensusReply> PageAsync(string bucket, PartitionPart wanted)
     {
         var index = await keys.GetKeysAsync();
@@ -223,7 +226,7 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         var (totals, isIdle) = (index.TotalsOf(bucket), Replica.InFlight.Count == 0);
         var page = await index.ScanAsync(scan => PageOf(scan.Within(bucket, wanted.Keys!), wanted.Limit));
         var answer = new RegisterAnswer(AnswerKind.Done, isIdle && totals.Damaged == 0 ? 1 : 0, (long)totals.Checksum) { Page = page };
-        return ConsensusReply.Ok with { Answer = answer };
+        return new ConsensusReply(ConsensusStatus.Ok, StateOf(bucket).CopiesUpTo) { Answer = answer };
 
         static RowPage PageOf(IEnumerable<IndexedKey> ordered, int limit)
         {
@@ -289,7 +292,9 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         public void NoteCopies(long upTo) => Volatile.Write(ref _copiedUpTo, Math.Max(_copiedUpTo, upTo));
 
         /// <summary>Both bounds only rise. So a record that was read before the call is judged no less strictly.</summary>
-        public bool IsVote(long ballot) => ballot > Math.Min(Volatile.Read(ref _copiedUpTo), Promise.Ballot);
+        public long CopiesUpTo => Math.Min(Volatile.Read(ref _copiedUpTo), Promise.Ballot);
+
+        public bool IsVote(long ballot) => ballot > CopiesUpTo;
     }
 
     /// <summary>A promise or a floor: the ballot that binds now, and the part of it that is stored.</summary>

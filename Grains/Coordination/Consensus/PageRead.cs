@@ -3,7 +3,8 @@
 //
 // 1. A quorum that has promised this term lists its names and digests after the page has begun. The page ends at the first key at which one
 //    of them stopped: beyond that, a replica's silence about a key means nothing.
-// 2. The own record of a key counts only if that quorum holds the same, or it is from this term. Any other key gets a round first.
+// 2. The own record of a key counts only if it is from this term, if all replicas hold it, or if a quorum has voted for it.
+//    Any other key gets a round first.
 // 3. A key that has had a round since the begin has the state from before that round, once the round has succeeded.
 // 4. The head of that moment is laid over the keys: its trims take values, and its entries add some.
 // 5. A staged write counts only if its transaction has committed, and has prepared no key of the page since the begin. So the page has all
@@ -39,7 +40,7 @@ internal sealed class PageRead(RangeConsensus range, Term term, PartitionState p
     private PartitionPart _wanted = null!;
     private PageWatch _watch = null!;
     private DateTimeOffset _at;
-    private long _bytes;
+    private long _bytes, _unsureUpTo;
     private bool _hasMetIntents;
 
     private bool IsLate => _peers.Time.GetUtcNow() - _at > _peers.Options.ReplicaTimeout / 4;
@@ -91,15 +92,16 @@ internal sealed class PageRead(RangeConsensus range, Term term, PartitionState p
     private async Task<(ConsensusStatus, string?)> FindStatesAsync(KeyInterval keys, int names, int wanted)
     {
         var copies = range.Acceptor.Copies;
-        var (status, pages) = await term.ListAsync(partition.HeadKey, new(_wanted.Separator) { Keys = keys, Limit = names });
+        (var status, var pages, _unsureUpTo) =
+            await term.ListAsync(partition.HeadKey, new(_wanted.Separator) { Keys = keys, Limit = names });
         if (status != ConsensusStatus.Ok) return (status, null);
         var (merged, bound) = Merge.Of(
             [.. pages.Select(static (page, i) => new SortedPage<PageRow>(page.Rows, page.UpTo is null, IsHome: i == 0))], keys.Order());
-        var listed = merged.Values.Where(key => key.Copy.State != RowState.Deleted || !IsOnQuorum(key))
+        var listed = merged.Values.Where(key => key.Copy.State != RowState.Deleted || !IsOnQuorum(key) || _unsureUpTo > 0)
             .OrderBy(static key => key.Copy.Key, keys.Order()).ToList();
         for (var (done, atOnce) = (0, FewReads); done < listed.Count; atOnce = _bytes / done < 16 << 10 ? ManyReads : FewReads)
         {
-            if (done > 0 && (_bytes >= RangeReplicas.MaxBytes || IsLate || (done >= wanted && names > wanted)))
+            if (done > 0 && (_bytes >= RangeReplicas.MaxBytes || IsLate || (done >= wanted && names > wanted && _unsureUpTo == 0)))
                 return (status, listed[done - 1].Copy.Key);
             var some = listed.GetRange(done, Math.Min(atOnce, listed.Count - done));
             status = (await Task.WhenAll(some.Select(key => FindStateAsync(key, IsOnQuorum(key), copies)))).Max();
@@ -117,14 +119,14 @@ internal sealed class PageRead(RangeConsensus range, Term term, PartitionState p
     {
         var key = partition.HeadKey with { Key = listed.Copy.Key };
         if (_watch.States.ContainsKey(key.Key)) return ConsensusStatus.Ok;
-        if (isOnQuorum && listed.Copy.State == RowState.Lasting && !NeedsRecord(key))
+        if (isOnQuorum && _unsureUpTo == 0 && listed.Copy.State == RowState.Lasting && !NeedsRecord(key))
         {
             _states[key.Key] = Present;
             return ConsensusStatus.Ok;
         }
 
         var record = await range.Acceptor.Replica.ReadRegisterAsync(key);
-        isOnQuorum &= record is not null && (copies == range.Acceptor.Copies
+        isOnQuorum &= record is not null && RegisterRecords.BallotOf(record) > _unsureUpTo && (copies == range.Acceptor.Copies
             || RecordCodec.DigestOf(range.Acceptor.Replica.Id.Range, key, record) == listed.Copy.Digest);
         if (!isOnQuorum && !term.Owns(RegisterRecords.ProposalOf(record)))
         {

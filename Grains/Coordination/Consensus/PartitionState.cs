@@ -3,7 +3,10 @@ using OrleansKv.Transactions;
 namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>The partitions that a proposer has met in one term. Used in the replica's turns.</summary>
-internal sealed class TermPartitions(string bucket, string separator)
+/// <param name="bucket">Their bucket.</param>
+/// <param name="separator">Its separator.</param>
+/// <param name="droppedAt">The cutoff of its last drop. Another drop takes the heads, so what is known of them needs a new term.</param>
+internal sealed class TermPartitions(string bucket, string separator, long droppedAt)
 {
     /// <summary>Beyond so many, the idle ones are forgotten. Their next request reads the head again.</summary>
     private const int MaxIdle = 256;
@@ -12,6 +15,8 @@ internal sealed class TermPartitions(string bucket, string separator)
     private int _sweepAt = MaxIdle;
 
     public string Separator => separator;
+
+    public long DroppedAt => droppedAt;
 
     /// <inheritdoc cref="HeadContext.LatestPrepare"/>
     public long LatestPrepare { get; set; }

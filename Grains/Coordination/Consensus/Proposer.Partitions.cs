@@ -37,10 +37,11 @@ internal sealed partial class Proposer
         var reply = await AdmitAsync(request, (term, partition) => operation.Action == RegisterAction.Page
             ? new PageRead(range, term, partition, key => StabilizeAsync(request, key)).RunAsync(operation)
             : EnqueueAsync(request));
-        // The reply keeps its ballot and its answer, so that a retry finds the append done.
-        return operation.Action == RegisterAction.Append && reply is { Status: ConsensusStatus.Ok, Answer.Kind: AnswerKind.Done }
-            ? reply with { Status = await StoreEntriesAsync(request, reply.Answer.Revision) }
-            : reply;
+        if (operation.Action != RegisterAction.Append || reply is not { Status: ConsensusStatus.Ok, Answer.Kind: AnswerKind.Done })
+            return reply;
+        // The reply keeps its ballot and its answer, so that a retry finds the append done. "Late" would say that nothing has happened.
+        var stored = await StoreEntriesAsync(request, reply.Answer.Revision);
+        return reply with { Status = stored == ConsensusStatus.Late ? ConsensusStatus.NoQuorum : stored };
     }
 
     /// <summary>Removes the obstacles to an operation, and then runs it. It waits outside the key's queue, which others need.</summary>
@@ -154,6 +155,8 @@ internal sealed partial class Proposer
     /// <summary>Gives a key a round that changes nothing and waits for no transaction. Afterwards the own record is its state.</summary>
     private Task<ConsensusReply> StabilizeAsync(ConsensusRequest request, string key) =>
         EnqueueAsync(Beside(request, key, new(RegisterAction.FindIntent)));
+
+    private long DropTimeOf(string bucket) => range.Peers.Deletions.CutoffOf(new(bucket, PartitionNames.HeadMark));
 
     private bool IsCopy(ConsensusRequest request) => range.Peers.Replication.CopyOf(request.Key.Bucket)?.LinkId is not null;
 

@@ -146,7 +146,8 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
         return status == ConsensusStatus.Ok && (prepared != _prepared || !Serves()) ? ConsensusStatus.Conflict : status;
 
         bool Serves() => _term is { IsOver: false } term && term.RingVersion == request.RingVersion && term.Ballot > request.Ballot
-            && term.Partitions?.Separator == request.Operation!.Partition?.Separator;
+            && term.Partitions?.Separator == request.Operation!.Partition?.Separator
+            && (term.Partitions is null || term.Partitions.DroppedAt == DropTimeOf(request.Key.Bucket));
     }
 
     private async Task<ConsensusStatus> PrepareAsync(ConsensusRequest request)
@@ -172,7 +173,9 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
         var known = Math.Max(Math.Max(rival, before), Math.Max(request.Ballot, own.Ballot));
         var term = new Term(prepare with { Ballot = CasPaxos.TermAfter(known, _time.GetUtcNow()) }, range)
         {
-            Partitions = request.Operation!.Partition is { } part ? new(request.Key.Bucket, part.Separator) : null,
+            Partitions = request.Operation!.Partition is { } part
+                ? new(request.Key.Bucket, part.Separator, DropTimeOf(request.Key.Bucket))
+                : null,
         };
         if (!term.ReachesQuorum()) return ConsensusStatus.Down;
 
@@ -342,40 +345,5 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
             else if (Register.AddsValue(batch[i].Operation)) return false;
         }
         return trial.Changes == 0;
-    }
-
-    private sealed class Waiting(ConsensusRequest request) : TaskCompletionSource<ConsensusReply>
-    {
-        public ConsensusRequest Request { get; } = request;
-
-        public RegisterOperation Operation => Request.Operation!;
-
-        public ScriptEffort? Effort { get; } = Register.EffortOf(request.Operation!);
-
-        public bool MayCopyValue => Operation.Commands is not null || Operation.Part is not null;
-
-        public bool IsLocked => Answer?.Kind == AnswerKind.Locked;
-
-        /// <summary>Its coordinator will ask again anyway, so the answer needs no quorum.</summary>
-        public bool MayBeStale => IsLocked || Operation.Action == RegisterAction.Peek;
-
-        /// <summary>The transaction that it last waited for.</summary>
-        public TransactionId? Holder { get; set; }
-
-        /// <summary>Completes when it has waited long enough for an intent to end.</summary>
-        public Task? Parking { get; set; }
-
-        public ConsensusStatus? Refusal { get; set; }
-
-        public RegisterAnswer? Answer { get; set; }
-
-        /// <summary>The ballot of the proposal with its change; 0 if it made none.</summary>
-        public long Ballot { get; set; }
-
-        public void Reply(ConsensusStatus status, long now) => SetResult(new ConsensusReply(Refusal ?? status, Ballot)
-        {
-            Answer = status == ConsensusStatus.Ok || Ballot > 0 ? Answer : null,
-            Now = now,
-        });
     }
 }

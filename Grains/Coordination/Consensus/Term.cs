@@ -112,9 +112,9 @@ internal sealed class Term
 
     /// <summary>
     /// The names and digests that a quorum holds of some keys of a partition, the own replica's first. Once the own replica is known to
-    /// lack nothing, the others only confirm the term.
+    /// lack nothing, the others only confirm the term. A record that all pages have is chosen if its ballot is above <c>UnsureUpTo</c>.
     /// </summary>
-    public async Task<(ConsensusStatus Status, List<RowPage> Pages)> ListAsync(ObjectKey head, PartitionPart wanted)
+    public async Task<(ConsensusStatus Status, List<RowPage> Pages, long UnsureUpTo)> ListAsync(ObjectKey head, PartitionPart wanted)
     {
         var request = Step(ConsensusStep.Page, head) with { Operation = new(RegisterAction.Page) { Partition = wanted } };
         var copies = _range.Acceptor.Copies;
@@ -122,16 +122,21 @@ internal sealed class Term
         {
             var (confirming, own) = (ConfirmAsync(head), await AskAsync(0, request));
             var status = own.Status == ConsensusStatus.Ok ? await confirming : ConsensusStatus.NoQuorum;
-            if (status != ConsensusStatus.Ok) return (status, []);
-            if (copies == _range.Acceptor.Copies) return (status, [own.Answer!.Page!]);
+            if (status != ConsensusStatus.Ok) return (status, [], 0);
+            if (copies == _range.Acceptor.Copies) return (status, [own.Answer!.Page!], 0);
             copies = _range.Acceptor.Copies;
         }
 
         var round = Begin(request);
-        if (await round.Task is not ConsensusStatus.Ok and var failure) return (failure, []);
+        if (await round.Task is not ConsensusStatus.Ok and var failure) return (failure, [], 0);
+        // A copy from repair is no vote. Only the other acceptors can tell that no half-accepted write would replace it.
+        if (!_moves && round.HighestCopy > 0 && !HasLateAcceptor)
+            await Waits.EndsWithinAsync(round.AllReplied, _peers.Options.ReplicaTimeout / 8, _peers.Time);
         var answers = round.Answers!.OfType<RegisterAnswer>().ToList();
-        if (answers.TrueForAll(each => each.Revision == 1 && each.Number == answers[0].Number)) _completeAtCopies = copies;
-        return (ConsensusStatus.Ok, answers.ConvertAll(static each => each.Page!));
+        var unsureUpTo = _moves ? long.MaxValue : IsEverywhere(round.Yes) ? 0 : round.HighestCopy;
+        if (unsureUpTo == 0 && answers.TrueForAll(each => each.Revision == 1 && each.Number == answers[0].Number))
+            _completeAtCopies = copies;
+        return (ConsensusStatus.Ok, answers.ConvertAll(static each => each.Page!), unsureUpTo);
     }
 
     /// <summary>Completes phase 1 for a key. It compares ballots, never hashes.</summary>
@@ -243,6 +248,9 @@ internal sealed class Term
         /// <summary>For a page, by acceptor.</summary>
         public RegisterAnswer?[]? Answers { get; } = request.Step == ConsensusStep.Page ? new RegisterAnswer?[quorums.Nodes.Length] : null;
 
+        /// <summary>For a page: up to this ballot, the records of some acceptor may be copies.</summary>
+        public long HighestCopy { get; private set; }
+
         public bool IsMissingSomewhere { get; private set; }
 
         /// <summary>After a conflict, a retry is faster than a wait for the other acceptors.</summary>
@@ -252,14 +260,14 @@ internal sealed class Term
 
         /// <summary>On any thread. A bare yes to a round that is decided changes nothing, and is not worth a turn.</summary>
         public bool Needs(ConsensusReply reply) =>
-            !(Task.IsCompleted && reply.Status == ConsensusStatus.Ok && request.Step is not (ConsensusStep.Prepare or ConsensusStep.Query));
+            !(Task.IsCompleted && reply.Status == ConsensusStatus.Ok && request.Step is ConsensusStep.Accept or ConsensusStep.Confirm);
 
         public void Count(int acceptor, ConsensusReply reply)
         {
             if (reply.Status == ConsensusStatus.Ok)
             {
                 Yes |= 1 << acceptor;
-                Answers?[acceptor] = reply.Answer;
+                if (Answers is not null) (Answers[acceptor], HighestCopy) = (reply.Answer, Math.Max(HighestCopy, reply.Ballot));
                 if (reply.Ballot == request.Known) Same |= 1 << acceptor;
                 IsMissingSomewhere |= reply.Ballot == 0;
                 Highest = CasPaxos.Highest(Highest, reply.Accepted);

@@ -92,6 +92,7 @@ internal sealed record PartitionHead
         try
         {
             return name == PartitionNames.HeadOf(partition, separator) && RequestRules.CheckLength(partition, "partition") is null
+                && !partition.Contains(separator, StringComparison.Ordinal)
                 && record.Set.Siblings is [var value, ..] && Read(value.Content).Trims.All(static trim => trim is { From: { }, To: { } });
         }
         catch (InvalidDataException)

@@ -88,6 +88,8 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
             return first.Fingerprint == fingerprint ? new(first.Kind, first.Revision, first.Number) : new(AnswerKind.KeyReused);
         // A refusal is remembered too: a copy of the request that comes later must not succeed.
         var answer = Change(operation, revision, now);
+        // That one asks for a retry, and is not final.
+        if (answer.Kind == AnswerKind.TooManyTrims) return answer;
         Notes.Answers.Add(new PastAnswer(operation.Id, fingerprint, answer.Kind, answer.Revision, answer.Number, now / 1000));
         // Reaping counts from this time, and would take the answer along.
         if (_content.IsTombstone) _written = WithMarkOf(_written, TimeOf(now));

@@ -95,7 +95,13 @@ internal sealed class RestoreGrain(IServiceProvider services) : WorkerGrain, IRe
     private static RequestError? Check(ObjectKey key, VersionSet set)
     {
         if (!set.Verify()) return RequestRules.Invalid("A value does not match its checksum.");
-        if (set.IsRegister()) return RequestRules.Check(key) ?? CheckRegister(RegisterRecords.ProposalOf(set)!);
+        if (set.IsRegister())
+        {
+            // The name of a head depends on its bucket's separator, and is checked with that.
+            return (PartitionNames.IsHead(key.Key) ? RequestRules.CheckBucket(key.Bucket) : RequestRules.Check(key))
+                ?? CheckRegister(RegisterRecords.ProposalOf(set)!);
+        }
+
         if (CellNames.IsBucket(key.Bucket)) return Cells.Check(key, set);
         if (key.Bucket != BucketLookup.ReservedBucket) return RequestRules.Check(key);
         return RequestRules.CheckBucket(key.Key) ?? (BucketRecord.Read(new(key, set)) is null

@@ -16,7 +16,7 @@ namespace OrleansKv.Services.Deletions;
 /// <summary>Without partitions, or while their keys do not change, it only looks at totals. Runs in the sweep grain's turns.</summary>
 internal sealed class PartitionSweep(Peers peers, NodeIndex index, Registers registers, TransferPace pace, ILogger<SweepGrain> logger)
 {
-    private const int HeadsPerRound = 1_024, HeadsAtOnce = 32, TrimsAtOnce = 8, KeysAtOnce = 128;
+    private const int HeadsPerRound = 1_024, HeadsAtOnce = 32, TrimsAtOnce = 32, KeysAtOnce = 128;
 
     private readonly NamedJobs _jobs = new();
 
@@ -24,7 +24,7 @@ internal sealed class PartitionSweep(Peers peers, NodeIndex index, Registers reg
     private readonly Dictionary<int, ulong> _finished = [];
 
     /// <summary>The heads whose trims are being swept.</summary>
-    private readonly HashSet<ObjectKey> _trimming = [];
+    private readonly Dictionary<ObjectKey, Task> _trimming = [];
 
     private DateTimeOffset Deadline => peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
 
@@ -34,6 +34,7 @@ internal sealed class PartitionSweep(Peers peers, NodeIndex index, Registers reg
     private async Task SweepAsync(CancellationToken stopping)
     {
         bool? isRestoring = null;
+        ForgetFinished();
         foreach (var keys in index.Current.Ranges.Where(keys => keys.Range < peers.Ring.Snapshot.KeyRanges).ToList())
         {
             if (keys.Sum(static totals => totals.Heads) == 0) continue;
@@ -52,8 +53,8 @@ internal sealed class PartitionSweep(Peers peers, NodeIndex index, Registers reg
                     if (RegisterNotes.Read(record.Notes).RestoredFrom > 0 && (isRestoring ??= await IsRestoringAsync())) continue;
                     if (PartitionHead.Read(record.Content).Trims is not [var trim, ..])
                         releases.Add(RunAsync(key, new(RegisterAction.Release)));
-                    else if (_trimming.Count < TrimsAtOnce && _trimming.Add(key))
-                        _ = FinishAsync(key, trim, stopping);
+                    else if (!_trimming.ContainsKey(key))
+                        await BeginAsync(key, trim, stopping);
                 }
 
                 // The others would wait for the same quorum.
@@ -84,11 +85,24 @@ internal sealed class PartitionSweep(Peers peers, NodeIndex index, Registers reg
             peers.Ring.Snapshot.Nodes.Where(peers.IsReachable), static (IReapGrain node) => node.GetStatusAsync(),
             peers.Options.ReplicaTimeout)).Values.Any(static status => status.IsRestoring);
 
+    private void ForgetFinished()
+    {
+        foreach (var (head, sweep) in _trimming)
+            if (sweep.IsCompleted) _trimming.Remove(head);
+    }
+
+    /// <summary>Waits for its turn, so that each trim gets one, however many there are.</summary>
+    private async Task BeginAsync(ObjectKey head, OpenTrim trim, CancellationToken stopping)
+    {
+        if (_trimming.Count == TrimsAtOnce) await Task.WhenAny(_trimming.Values);
+        ForgetFinished();
+        _trimming[head] = FinishAsync(head, trim, stopping);
+    }
+
     private async Task FinishAsync(ObjectKey head, OpenTrim trim, CancellationToken stopping)
     {
         var reason = await Fallible.TryAsync(async () => (await SweepAsync(head, trim, stopping))?.Detail, Report);
         if (reason is not null) Report(reason);
-        _trimming.Remove(head);
 
         void Report(string failure)
         {

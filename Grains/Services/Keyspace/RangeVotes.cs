@@ -25,7 +25,8 @@ internal sealed record RangeVotes(List<ScannedRange> Answers, int Homes, int Maj
     public IEnumerable<(string Name, Liveness State)> Keys() => Answers.SelectMany(static answer => answer.Keys)
         .Where(static key => !PartitionNames.IsHead(key.Name)).GroupBy(static key => key.Name, StringComparer.Ordinal)
         .Select(held => (held.Key, held.Where(one => IsChosen(held.Count(other => other.Digest == one.Digest)))
-            .Select(static key => key.State).FirstOrDefault(Liveness.Unsure)));
+            // Any one of them may be the only one that knows of a trim.
+            .Select(static key => key.State).OrderBy(static state => state != Liveness.Unsure).FirstOrDefault(Liveness.Unsure)));
 
     /// <summary>
     /// A scan ignores moves, or it would read every key of a moving range by consensus. So during a move it may go by a write whose outcome

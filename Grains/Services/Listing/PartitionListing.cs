@@ -19,6 +19,9 @@ internal sealed class PartitionListing(
     private const string NeedsPartition =
         "from, to, reverse and wait need a bucket with partitionBy, and a prefix that includes the partition and its separator.";
 
+    private const string EntriesComeLate =
+        "wait does not work in a read-only copy: its entries arrive in any order, so a reader would pass some. Read the source.";
+
     /// <summary>Whether the request is for one partition, or asks for what only a partition has.</summary>
     public async ValueTask<bool> TakesAsync(KeyListRequest request) =>
         request is not { From: null, To: null, Reverse: false }
@@ -34,7 +37,7 @@ internal sealed class PartitionListing(
     /// <summary>A proposer that has been replaced hears of no more writes. So a wait is short, and its caller repeats it.</summary>
     public async Task<WaitResult> WaitAsync(WaitRequest request)
     {
-        var (refusal, target, keys) = await PrepareAsync(request.Listing, mustBeLinearizable: true);
+        var (refusal, target, keys) = await PrepareAsync(request.Listing, waits: true);
         if (refusal is not null) return new(refusal);
         var wait = Math.Clamp(request.Wait.TotalMilliseconds, 0, 2 * peers.Options.ReplicaTimeout.TotalMilliseconds);
         var part = new PartitionPart(target.Bucket.PartitionBy!) { Keys = keys, Limit = 1, Wait = (long)wait };
@@ -42,14 +45,13 @@ internal sealed class PartitionListing(
         return new(error, page is not (null or { Rows.IsEmpty: true, UpTo: null }));
     }
 
+    /// <summary>What a token is bound to. It fits no listing of all ranges, since a prefix has no such character.</summary>
+    public static string ScopeOf(KeyListRequest request) => $"{request.Prefix}\uD800{request.Reverse}";
+
     private static bool IsInPartition(KeyListRequest request, BucketProperties bucket) =>
         bucket.PartitionBy is { } separator && request.Prefix?.Contains(separator, StringComparison.Ordinal) == true;
 
-    /// <summary>What a token is bound to. It fits no listing of all ranges, since a prefix has no such character.</summary>
-    private static string ScopeOf(KeyListRequest request) => $"{request.Prefix}\uD800{request.Reverse}";
-
-    private async ValueTask<(RequestError? Refusal, DataTarget Target, KeyInterval Keys)> PrepareAsync(
-        KeyListRequest request, bool mustBeLinearizable = false)
+    private async ValueTask<(RequestError? Refusal, DataTarget Target, KeyInterval Keys)> PrepareAsync(KeyListRequest request, bool waits = false)
     {
         // A key and a NUL name the place just behind that key.
         var refusal = RequestRules.CheckLength(request.Prefix ?? "", "prefix")
@@ -58,8 +60,10 @@ internal sealed class PartitionListing(
         if (refusal is not null) return (refusal, null!, null!);
         (refusal, var target) = await runner.PrepareAsync(
             new(request.Bucket, RequestRunner.AnyKey), r: null, w: null, timeout: null, sloppy: null,
-            kind: (_, bucket) => !IsInPartition(request, bucket) ? NeedsPartition
-                : mustBeLinearizable && bucket.Consistency != Consistency.Linearizable ? "wait needs a linearizable bucket."
+            kind: (name, bucket) => !IsInPartition(request, bucket) ? NeedsPartition
+                : !waits ? null
+                : bucket.Consistency != Consistency.Linearizable ? "wait needs a linearizable bucket."
+                : peers.Replication.CopyOf(name)?.LinkId is not null ? EntriesComeLate
                 : null);
         if (target is null) return (refusal, null!, null!);
         if (ListToken.Read(request.After, request.Bucket, ScopeOf(request), ranges: 1) is not { } token)

@@ -161,11 +161,7 @@ internal sealed class BucketSender(
         // Again, because the link may have been paused during the read.
         if (table.FindActive(at, Now) is not { } link) return at;
         var (deletions, began) = (UnsentDeletions(at), Now);
-        var batch = buckets.DataOf(link, at, bucket) with
-        {
-            Deletions = deletions,
-            Records = records,
-        };
+        var batch = buckets.DataOf(link, at, bucket).With(deletions) with { Records = records };
         var receipt = await PostAsync(link.Target!, at, batch.Write(), cancellationToken);
         if (receipt.Fenced)
         {

@@ -79,6 +79,13 @@ internal sealed record LinkBatch(int Format, BatchKind Kind, string LinkId, stri
             Properties = properties is null ? null : [.. BucketDocument.Write(properties)],
         };
 
+    /// <summary>A target that knows no partitions would take a trim for the deletion of its whole prefix.</summary>
+    public LinkBatch With(Deletion[] deletions) => this with
+    {
+        Format = Array.Exists(deletions, static each => each.Partition is not null) ? FormatWithPartitions : Format,
+        Deletions = deletions,
+    };
+
     /// <summary>Null if the bytes are not a batch of this format.</summary>
     public static LinkBatch? Read(ReadOnlySpan<byte> bytes)
     {

@@ -82,7 +82,7 @@ internal sealed class RangeScan(RangeKeys keys)
         {
             if (other is { } next && (!hasNamed || order.Compare(next.Key.Key, named.Current.Key.Key) <= 0))
             {
-                yield return next;
+                if (!PartitionNames.IsHead(next.Key.Key)) yield return next;
                 other = NextOther();
                 continue;
             }

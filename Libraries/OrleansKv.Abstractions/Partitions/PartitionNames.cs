@@ -16,7 +16,7 @@ internal static class PartitionNames
     /// <summary>Leaves room for the longest separator and a number within the limit of a key.</summary>
     public const int MaxPartitionBytes = 990;
 
-    /// <summary>Keys with higher numbers are not entries. So keys that end in padded timestamps do not move the numbers.</summary>
+    /// <summary>Keys with higher numbers are not entries. So keys that end in ticks or nanoseconds do not move the numbers.</summary>
     public const long MaxNumber = 999_999_999_999_999;
 
     public const int Digits = 20;
@@ -36,7 +36,8 @@ internal static class PartitionNames
     public static ReadOnlySpan<char> PartitionOf(ReadOnlySpan<char> key, string? separator)
     {
         if (separator is null) return key;
-        if (IsHead(key)) key = key[HeadMark.Length..];
+        // A partition may end in a part of the separator. So a head's is not cut at the first one.
+        if (IsHead(key)) return key[HeadMark.Length..Math.Max(HeadMark.Length, key.Length - separator.Length)];
         return key.IndexOf(separator, StringComparison.Ordinal) is >= 0 and var end ? key[..end] : key;
     }
 

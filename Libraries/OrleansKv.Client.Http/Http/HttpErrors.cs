@@ -25,6 +25,7 @@ internal static class HttpErrors
             Replicas = replicas,
             RetryAfter = response.Headers.RetryAfter?.Delta,
             FailedOperation = problem?.Operation,
+            LastNumber = problem?.Last,
             RingVersion = ringVersion,
             IsCertainlyUndone = problem?.Outcome is { } outcome
                 ? EnumText.Find<FailureOutcome>(outcome) == FailureOutcome.NotDone

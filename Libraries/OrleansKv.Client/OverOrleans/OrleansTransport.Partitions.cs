@@ -1,3 +1,4 @@
+using OrleansKv.Coordination;
 using OrleansKv.Deletions;
 using OrleansKv.Listing;
 using OrleansKv.Membership;
@@ -18,7 +19,10 @@ internal sealed partial class OrleansTransport
             Ttl = options.Ttl,
         };
         var result = await CallAsync(address, (IPartitionGrain grain) => grain.AppendAsync(request, cancellationToken), cancellationToken);
-        return result.Error is { } error ? throw CoordinatorErrors.Of(error, 0) : new(result.Keys, result.Last);
+        if (result.Error is null) return new(result.Keys, result.Last);
+        var failure = CoordinatorErrors.Of(result.Error, 0);
+        if (result.Error.Code == KvErrorCode.PreconditionFailed) failure.LastNumber = result.Last;
+        throw failure;
 
         AppendValue ValueOf(ReadOnlyMemory<byte> value) => new(value.ToArray(), options.ContentType);
     }

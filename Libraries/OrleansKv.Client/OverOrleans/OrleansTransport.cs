@@ -108,8 +108,13 @@ internal sealed partial class OrleansTransport(
     public async Task<BucketProperties> GetBucketAsync(string address, string bucket, CancellationToken cancellationToken) =>
         PropertiesOf(await CallAsync<ICoordinatorGrain, BucketResult>(address, grain => grain.GetBucketAsync(bucket, cancellationToken), cancellationToken));
 
-    public async Task<BucketProperties> PutBucketAsync(string address, string bucket, BucketProperties properties, CancellationToken cancellationToken) =>
-        PropertiesOf(await CallAsync<ICoordinatorGrain, BucketResult>(address, grain => grain.PutBucketAsync(bucket, properties, cancellationToken), cancellationToken));
+    public async Task<BucketProperties> PutBucketAsync(
+        string address, string bucket, BucketProperties properties, CancellationToken cancellationToken)
+    {
+        var result = await CallAsync(
+            address, (ICoordinatorGrain grain) => grain.PutBucketAsync(bucket, properties, cancellationToken), cancellationToken);
+        return PropertiesOf(BucketCalls.Check(result, properties));
+    }
 
     public async Task<BucketProperties> PatchBucketAsync(
         string address, string bucket, BucketChange change, CancellationToken cancellationToken)

@@ -7,6 +7,9 @@ namespace OrleansKv.Benchmarks.Peers;
 /// <summary>Unary gRPC calls to etcd's KV service: as much of HTTP/2 (RFC 9113) and HPACK (RFC 7541) as they need.</summary>
 internal sealed class EtcdWire : Wire
 {
+    /// <summary>The keys of a range that is read or written.</summary>
+    public const int PageKeys = 20;
+
     private const byte Data = 0, Headers = 1, Reset = 3, Settings = 4, Ping = 6, WindowUpdate = 8;
     private const byte EndStream = 1, Ack = 1, EndHeaders = 4;
     private const int FrameHead = 9, MessageHead = 5, StaticHeaders = 61;
@@ -14,7 +17,7 @@ internal sealed class EtcdWire : Wire
     // Field numbers and comparison targets of etcd's rpc.proto and kv.proto.
     private const int Key = 1, Value = 2, ModRevision = 3, RangeValues = 2, ResponseHeader = 1, HeaderRevision = 3;
     private const int TxnCompare = 1, TxnSuccess = 2, TxnSucceeded = 2, TxnResponses = 3, RequestRange = 1, RequestPut = 2;
-    private const int ResponseRange = 1, StoredValue = 5;
+    private const int ResponseRange = 1, StoredValue = 5, RangeEnd = 2, RangeCount = 4;
     private const int CompareTarget = 2, CompareKey = 3, CompareCreated = 5, CompareModified = 6, TargetCreated = 1, TargetModified = 2;
 
     private readonly List<(string, string)> _indexed = [];
@@ -41,6 +44,8 @@ internal sealed class EtcdWire : Wire
             Operation.Put => ("Put", Put(key, Workload.Value)),
             Operation.Create => ("Txn", PutIf(key, Workload.Value, TargetCreated, Field(CompareCreated, 0))),
             Operation.CompareAndSet => ("Txn", PutIf(key, Workload.Value, TargetModified, Field(CompareModified, request.Revision))),
+            Operation.ReadRange => ("Range", [.. Field(Key, Entry(request.Key)), .. Field(RangeEnd, Entry(request.Key + PageKeys))]),
+            Operation.PutRange => ("Txn", [.. Enumerable.Range(request.Key * PageKeys, PageKeys).SelectMany(PutEntry)]),
             Operation.OpenAccount => ("Put", Put(key, Ascii($"{Transfers.OpeningBalance}"))),
             Operation.ReadAccounts => ("Txn", [.. Get(request.Key), .. Get(request.To)]),
             Operation.WriteAccounts => ("Txn", [.. Add(request.Key, request.Accounts![0], -1), .. Add(request.To, request.Accounts[1], 1)]),
@@ -59,6 +64,11 @@ internal sealed class EtcdWire : Wire
         Socket.Send(frames);
 
         static byte[] Get(int key) => Field(TxnSuccess, Field(RequestRange, Field(Key, Ascii($"{key}"))));
+
+        static byte[] Entry(int number) => Ascii($"p/{number:D20}");
+
+        static byte[] PutEntry(int number) =>
+            Field(TxnSuccess, Field(RequestPut, Put(Entry(number), Workload.Value[..Partitions.RangeWire.ValueBytes])));
 
         static byte[] Add(int key, Account read, int by) =>
             PutIf(Ascii($"{key}"), Ascii($"{read.Balance + by}"), TargetModified, Field(CompareModified, read.Revision));
@@ -94,6 +104,7 @@ internal sealed class EtcdWire : Wire
     private Reply ReplyOf(ReadOnlySpan<byte> message)
     {
         if (_operation == Operation.ReadAccounts) return new Reply(true, Accounts: [AccountOf(message, 0), AccountOf(message, 1)]);
+        if (_operation == Operation.ReadRange) return new Reply(Number(message, RangeCount) == PageKeys);
         var revision = _operation == Operation.Read
             ? Number(Find(message, RangeValues), ModRevision)
             : Number(Find(message, ResponseHeader), HeaderRevision);

@@ -41,7 +41,7 @@ internal abstract class Wire : IDisposable
 }
 
 /// <summary>This store's HTTP/1.1.</summary>
-internal sealed class HttpWire(string bucket, int valueBytes = Workload.ValueBytes) : Wire
+internal class HttpWire(string bucket, int valueBytes = Workload.ValueBytes) : Wire
 {
     private Operation _operation;
 

@@ -8,6 +8,8 @@ internal enum Operation
     CompareAndSet,
     ReadMany,
     WriteMany,
+    ReadRange,
+    PutRange,
     OpenAccount,
     ReadAccounts,
     WriteAccounts,

@@ -30,7 +30,7 @@ internal static class MetricsPage
             `_count`. No label holds a key or a value. Where a label's values are listed, each series exists from the start, at 0.
 
             Every series also has `otel_scope_name`, its meter.
-            A node's `kv_operation` is `get`, `put`, `delete`, `touch`, `update` or `redis`.
+            A node's `kv_operation` is `get`, `put`, `delete`, `touch`, `update`, `redis`, `append`, `trim` or `range`.
             A request's `kv_outcome` is `ok`, also for a missing key, or one of those of `kv_request_failures_total`.
 
             "Process" is a selection of .NET's own metrics, with their main labels. The client library reports in your application,

@@ -25,6 +25,9 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
     /// <summary>Whether those runs take backups.</summary>
     public bool Backups { get; init; }
 
+    /// <summary>Whether those runs have partitions.</summary>
+    public bool Partitions { get; init; }
+
     /// <summary>True for a bug that few seeds meet.</summary>
     public bool IsRare => MaxSeeds > MostOfCommon;
 
@@ -84,6 +87,10 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
         new(PlantedBug.HistoryGapIgnored, 24, ["backups-keep-writes"], Faults: ["crash", "delay", "loss"]) { Backups = true },
         new(PlantedBug.RaisedBeforeFilled, 40, ["raises-keep-writes"], Faults: ["clog", "delay", "loss"]) { Raises = true },
         new(PlantedBug.LastAddedNotFilled, 9, ["raises-are-complete"], Faults: ["clog", "delay", "loss"]) { Raises = true },
+        new(PlantedBug.ShortReplicaTrusted, 30, ["pages-are-true"], Faults: ["crash", "cut-two-way", "loss"]) { Partitions = true },
+        new(PlantedBug.OwnRowsTrusted, 12, ["pages-are-true"], Faults: ["crash", "cut-two-way", "loss"]) { Partitions = true },
+        new(PlantedBug.NumberReused, 6, ["appends-are-numbered"]) { Partitions = true },
+        new(PlantedBug.PageSkipsIntents, 12, ["pages-are-true"]) { Partitions = true },
         new(PlantedBug.LateCopyCounts, 80, ["increments-count-once"], Faults: ["cut-one-way", "slow-disk"]),
     ];
 }

@@ -9,7 +9,7 @@ namespace OrleansKv.PlantedBugs;
 /// <summary>The simulator finds every mistake that is planted, in few seeds, and nothing in the same seed without it.</summary>
 public sealed class PlantedBugTests(ITestOutputHelper output)
 {
-    private static readonly ConcurrentDictionary<(ulong Seed, bool, bool, bool, bool, string?), SimulationResult> Clean = new();
+    private static readonly ConcurrentDictionary<(ulong Seed, bool, bool, bool, bool, bool, string?), SimulationResult> Clean = new();
 
     public static TheoryData<string> CommonBugs => [.. HuntedBug.All.Where(static bug => !bug.IsRare).Select(static bug => bug.Name)];
 
@@ -56,7 +56,8 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     {
         var faults = bug.Faults is { } kinds ? string.Join(',', kinds) : null;
         var clean = Clean.GetOrAdd(
-            (seed, bug.RingChanges, bug.Changes, bug.Raises, bug.Backups, faults), static (run, bug) => Run(run.Seed, null, bug), bug);
+            (seed, bug.RingChanges, bug.Changes, bug.Raises, bug.Backups, bug.Partitions, faults),
+            static (run, bug) => Run(run.Seed, null, bug), bug);
         Assert.True(clean.Violations.IsEmpty, $"Seed {seed} fails without a planted bug: {string.Join("; ", clean.Violations.Take(3).Select(Describe))}");
     }
 
@@ -72,6 +73,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
             Changes = bug?.Changes,
             Raises = bug is { Raises: true },
             Backups = bug is { Backups: true },
+            Partitions = bug is { Partitions: true },
         })).GetAwaiter().GetResult();
 
     private static string Describe(Violation violation) => $"{violation.Check} at {Instants.Format(violation.At)}: {violation.Detail}";

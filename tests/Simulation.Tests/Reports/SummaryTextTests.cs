@@ -26,6 +26,7 @@ public sealed class SummaryTextTests
             transactions  0 commits across keys during the faults of 0 runs
             raises of n   0 ended during the faults
             backups       0 points during the faults
+            partitions    0 pages and 0 appends during the faults
             sick nodes    0 handovers and 0 returns during the faults
             messages      4,000
             checks made   30

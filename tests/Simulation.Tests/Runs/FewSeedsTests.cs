@@ -52,6 +52,18 @@ public sealed class FewSeedsTests
         Assert.Equal(result.TraceHash, (await WorldThread.Start(() => SimulationRun.Execute(options))).TraceHash);
     }
 
+    [Fact]
+    public async Task Partitions_are_read_and_appended_to_under_faults_and_a_run_is_the_same_each_time()
+    {
+        var options = new SimulationOptions { Seed = 1, Partitions = true, Faults = ["crash", "cut-two-way"], Injections = 2 };
+        var result = await WorldThread.Start(() => SimulationRun.Execute(options));
+
+        SeedTests.AssertKept([result]);
+        Assert.NotEmpty(result.Faults);
+        Assert.True(result is { Pages: > 30, Appends: > 10 }, $"{result.Pages} pages, {result.Appends} appends");
+        Assert.Equal(result.TraceHash, (await WorldThread.Start(() => SimulationRun.Execute(options))).TraceHash);
+    }
+
     [Theory]
     [Trait("Part", "slow")]
     [InlineData(PlantedBug.ReadTakesNoLock)]

@@ -78,6 +78,9 @@ internal sealed class CatalogWorkload(SimulatedWorld world)
     }
 
     /// <summary>With n=2 and a dead node, some keys cannot be read.</summary>
-    private BucketProperties PickKind() =>
-        _random.Pick([Locks, Locks, Counters, world.Plan.VictimStaysDead ? Locks : Plain with { N = _random.Pick([2, 4]) }]);
+    private BucketProperties PickKind() => _random.Pick(
+    [
+        Locks, Locks with { PartitionBy = _random.Pick([null, "a"]) }, Counters,
+        world.Plan.VictimStaysDead ? Locks : Plain with { N = _random.Pick([2, 4]) }, Plain with { PartitionBy = "a" },
+    ]);
 }

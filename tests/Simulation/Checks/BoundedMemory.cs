@@ -23,6 +23,7 @@ internal sealed class BoundedMemory : ICheck
     {
         var nodes = history.Plan.NodeOptions.Members.Length + history.Plan.Spares.Length;
         var clients = history.Plan.Clients + history.Plan.DataClients + (history.Plan.FirstN is null ? 0 : Raises.RaiseWorkload.Clients);
+        if (history.Plan.HasPartitions) clients += history.Plan.Clients;
         var ready = ReadyPerClientAndNode * (clients + 1) * nodes;
         if (history.PeakReady > ready) yield return (history.Healed, $"{history.PeakReady} pieces of work were ready at once; {ready} are the limit");
         var timers = TimersPerNode * nodes;

@@ -37,6 +37,8 @@ internal sealed class SimArguments
     private readonly Option<bool> _raises = new("--raises") { Description = "All buckets begin with a small n, which rises." };
     private readonly Option<bool> _backups =
         new("--backups") { Description = "Only transactions, while backups and increments are taken." };
+    private readonly Option<bool> _partitions =
+        new("--partitions") { Description = "The buckets have partitions, and clients append, trim and read ranges." };
     private readonly Option<bool?> _changes = new("--changes")
     {
         Description = "Every run has mirrors that follow change feeds; with 'false', none has. Otherwise half of the runs have some.",
@@ -83,7 +85,7 @@ internal sealed class SimArguments
         {
             _seed, _runs, _minutes, _faults, _fixedRing, _linearizable, _changes, _scenario, _nodes, _clients, _operations, _injections,
             _planted, _trace, _hashes, _shrink, _shrinkMinutes, _jobs, _replication, _defaults, _wrongClock, _transactions, _raises,
-            _backups,
+            _backups, _partitions,
         };
     }
 
@@ -123,6 +125,7 @@ internal sealed class SimArguments
                 Transactions = parsed.GetValue(_transactions),
                 Raises = parsed.GetValue(_raises),
                 Backups = parsed.GetValue(_backups),
+                Partitions = parsed.GetValue(_partitions),
                 Changes = parsed.GetValue(_changes),
                 Defaults = parsed.GetValue(_defaults),
                 Scenario = parsed.GetValue(_scenario) ?? (ShapesRandomRun(parsed) ? null : DirectedScenario.Finding(planted)?.Name),
@@ -151,7 +154,8 @@ internal sealed class SimArguments
 
     private bool ShapesRandomRun(ParseResult parsed) =>
         new Option[] { _faults, _fixedRing, _linearizable, _changes, _defaults, _nodes, _clients, _operations, _injections, _shrink }
-            .Concat([_wrongClock, _transactions, _raises, _backups]).Any(option => parsed.GetResult(option) is { Implicit: false });
+            .Concat([_wrongClock, _transactions, _raises, _backups, _partitions])
+            .Any(option => parsed.GetResult(option) is { Implicit: false });
 
     private List<string> ErrorsTogether(ParseResult parsed)
     {
@@ -175,9 +179,12 @@ internal sealed class SimArguments
         if (parsed.GetValue(_transactions)
             && new Option[] { _replication, _linearizable, _changes }.Any(option => parsed.GetResult(option) is { Implicit: false }))
             errors.Add("--transactions has its own clients: leave out --replication, --linearizable and --changes.");
-        if (Array.Find([_raises, _backups], option => parsed.GetValue(option)) is { } own
+        if (Array.Find([_raises, _backups, _partitions], option => parsed.GetValue(option)) is { } own
             && new Option[] { _replication, _linearizable, _transactions }.Any(option => parsed.GetResult(option) is { Implicit: false }))
             errors.Add($"{own.Name} has its own clients: leave out --replication, --linearizable and --transactions.");
+        if (parsed.GetValue(_partitions)
+            && new Option[] { _raises, _backups, _changes }.Any(option => parsed.GetResult(option) is { Implicit: false }))
+            errors.Add("--partitions has its own clients: leave out --raises, --backups and --changes.");
         if (seed > ulong.MaxValue - (ulong)(runs - 1)) errors.Add("--seed and --runs go beyond the last seed.");
         return errors;
     }

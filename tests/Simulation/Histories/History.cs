@@ -95,6 +95,8 @@ internal sealed class History(SimulationPlan plan)
 
     public DeletionHistory Deletions { get; } = new();
 
+    public Partitions.PartitionHistory Partitions { get; } = new();
+
     /// <summary>The keys of raised buckets whose only write was acknowledged, and when. Nobody has tried to delete them.</summary>
     public List<(ObjectKey Key, TimeSpan At)> RaisedWrites { get; } = [];
 

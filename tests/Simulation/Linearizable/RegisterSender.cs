@@ -1,6 +1,7 @@
 using System.Text;
 using OrleansKv.Redis;
 using OrleansKv.Redis.Commands.Scripts;
+using OrleansKv.Simulation.Partitions;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.World;
 using OrleansKv.Tool.Drill.Linearizability;
@@ -60,7 +61,8 @@ internal sealed class RegisterSender(SimulatedWorld world)
     /// <summary>Tries to make a bucket linearizable.</summary>
     public async Task<bool> CreateAsync(SimulatedNode node, string bucket, int n)
     {
-        var result = await AskAsync(node, () => node.Coordinator.PutBucketAsync(bucket, Properties(n), default).AsTask());
+        var properties = Properties(n) with { PartitionBy = PartitionWorkload.SeparatorOf(world.Plan, bucket) };
+        var result = await AskAsync(node, () => node.Coordinator.PutBucketAsync(bucket, properties, default).AsTask());
         world.Trace.Add(world.Now, "create", node.Name, $"{bucket} {(result is null ? "no answer" : result.Error?.Detail)}");
         if (result is not { Error: null }) return false;
         world.History.LinearizableBuckets.Add(bucket);

@@ -36,6 +36,10 @@ internal sealed record BatchSummary
 
     public int Raises { get; init; }
 
+    public long Pages { get; init; }
+
+    public long Appends { get; init; }
+
     public int RestorePoints { get; init; }
 
     public long Handovers { get; init; }
@@ -69,6 +73,8 @@ internal sealed record BatchSummary
             LinearizableRuns = LinearizableRuns + Math.Sign(result.LinearizableCalls),
             Commits = Commits + result.Commits,
             Raises = Raises + result.Raises,
+            Pages = Pages + result.Pages,
+            Appends = Appends + result.Appends,
             RestorePoints = RestorePoints + result.RestorePoints,
             RunsWithCommits = RunsWithCommits + Math.Sign(result.Commits),
             Handovers = Handovers + result.Handovers,

@@ -52,6 +52,7 @@ internal static class SummaryText
         ("transactions", $"{Count(summary.Commits)} commits across keys during the faults of {Count(summary.RunsWithCommits)} runs"),
         ("raises of n", $"{Count(summary.Raises)} ended during the faults"),
         ("backups", $"{Count(summary.RestorePoints)} points during the faults"),
+        ("partitions", $"{Count(summary.Pages)} pages and {Count(summary.Appends)} appends during the faults"),
         ("sick nodes", $"{Count(summary.Handovers)} handovers and {Count(summary.Returns)} returns during the faults"),
         ("messages", Count(summary.Messages)),
         ("checks made", Count(summary.Checks)),

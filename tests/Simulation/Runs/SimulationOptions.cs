@@ -26,6 +26,9 @@ internal sealed record SimulationOptions
     /// <summary>True if all clients run transactions, while backups are taken.</summary>
     public bool Backups { get; init; }
 
+    /// <summary>True if the buckets have partitions, and clients append, trim and read ranges.</summary>
+    public bool Partitions { get; init; }
+
     /// <summary>Whether mirrors follow change feeds. Null: the seed decides, unless <see cref="Linearizable"/> is given.</summary>
     public bool? Changes { get; init; }
 

@@ -43,8 +43,14 @@ internal sealed record SimulationPlan
     /// <summary>Whether the clients run transactions.</summary>
     public bool HasTransactions { get; init; }
 
+    /// <summary>Whether the linearizable buckets have partitions.</summary>
+    public bool HasPartitions { get; init; }
+
+    /// <summary>Whether a strong bucket has some too.</summary>
+    public bool HasStrongPartitions { get; init; }
+
     /// <summary>Whether all clients use linearizable buckets.</summary>
-    public bool IsOnlyLinearizable => Buckets.IsEmpty && FirstN is null;
+    public bool IsOnlyLinearizable => Buckets.IsEmpty && FirstN is null && !HasStrongPartitions;
 
     /// <summary>The N with which all buckets begin in a run that raises it; null in other runs.</summary>
     public int? FirstN { get; init; }
@@ -169,10 +175,12 @@ internal sealed record SimulationPlan
             plan = plan with { NodeOptions = nodeOptions with { Handoff = nodeOptions.Handoff with { SweepInterval = TimeSpan.FromHours(1) } } };
         plan = options.Raises ? WithRaises(plan, options)
             : options.Backups ? WithBackups(plan, options)
+            : options.Partitions ? WithPartitions(plan, options)
             : options.Transactions ? OnlyLinearizable(plan, options) with { HasTransactions = true, RegisterClients = 0 }
             : options.Linearizable == true ? OnlyLinearizable(plan, options)
             : AddRegisterClients(ChooseForgetting(plan), options);
-        if (options.Defaults ?? Randomness.Stream(options.Seed, "defaults").Chance(options.Raises || options.Backups ? 0.02 : 0.125))
+        var isCostly = options.Raises || options.Backups || options.Partitions;
+        if (options.Defaults ?? Randomness.Stream(options.Seed, "defaults").Chance(isCostly ? 0.02 : 0.125))
             plan = WithDefaults(plan);
         // Nodes that may join are there only where the ring changes.
         return !plan.Faults.Contains(ChangedRing.FaultName)
@@ -237,6 +245,20 @@ internal sealed record SimulationPlan
             MaxClockOffset = plan.MaxClockOffset,
             HasOwnClocks = plan.HasOwnClocks,
             Store = plan.Store,
+        };
+    }
+
+    /// <summary>Beside the clients of partitions, those of single keys or of transactions work in buckets that have partitions.</summary>
+    private static SimulationPlan WithPartitions(SimulationPlan plan, SimulationOptions options)
+    {
+        var random = Randomness.Stream(plan.Seed, "partitioned");
+        var (isStrong, hasTransactions) = (random.Chance(0.4), random.Chance(0.3));
+        return (isStrong ? WithBackups(plan, options) : OnlyLinearizable(plan, options)) with
+        {
+            HasPartitions = true,
+            HasStrongPartitions = isStrong,
+            HasTransactions = hasTransactions,
+            RegisterClients = hasTransactions ? 0 : 2,
         };
     }
 

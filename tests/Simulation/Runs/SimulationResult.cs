@@ -37,6 +37,12 @@ internal sealed record SimulationResult
     /// <summary>The raises of N that began and ended during the faults.</summary>
     public int Raises { get; init; }
 
+    /// <summary>The reads of partitions that were answered before the faults ended.</summary>
+    public int Pages { get; init; }
+
+    /// <summary>The appends that were acknowledged in that time.</summary>
+    public int Appends { get; init; }
+
     /// <summary>The backups and increments that were complete before the faults ended.</summary>
     public int RestorePoints { get; init; }
 

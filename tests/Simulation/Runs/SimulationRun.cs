@@ -7,6 +7,7 @@ using OrleansKv.Simulation.Deletions;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Linearizable;
+using OrleansKv.Simulation.Partitions;
 using OrleansKv.Simulation.Raises;
 using OrleansKv.Simulation.Replication;
 using OrleansKv.Simulation.Scenarios;
@@ -46,6 +47,7 @@ internal sealed class SimulationRun
     private readonly TransactionWorkload? _transactions;
     private readonly RaiseWorkload? _raises;
     private readonly BackupWorkload? _backups;
+    private readonly PartitionWorkload? _partitions;
     private readonly List<Task> _tasks = [];
     private ImmutableArray<SimulatedClient> _clients;
 
@@ -59,10 +61,12 @@ internal sealed class SimulationRun
         _conditions = new Conditions(_world);
         if (options.Raises) _raises = new RaiseWorkload(_world);
         if (options.Backups) _backups = new BackupWorkload(_world);
+        if (options.Partitions) _partitions = new PartitionWorkload(_world);
         if (_world.Plan.HasTransactions) _transactions = new TransactionWorkload(_world);
-        else if (options.Changes ?? (options.Linearizable is null && Randomness.Stream(options.Seed, "feeds").Chance(0.5)))
+        else if (options.Changes ?? (options is { Linearizable: null, Partitions: false }
+            && Randomness.Stream(options.Seed, "feeds").Chance(0.5)))
             _mirrors = new MirrorWorkload(_world);
-        if (options is { Linearizable: null, Scenario: null, Transactions: false, Raises: false, Backups: false })
+        if (options is { Linearizable: null, Scenario: null, Transactions: false, Raises: false, Backups: false, Partitions: false })
             _catalog = new CatalogWorkload(_world);
         _catalog?.Configure();
     }
@@ -130,11 +134,13 @@ internal sealed class SimulationRun
         if (_mirrors is not null) Await(_mirrors.CreateAsync, BootLimit, "the feeds are switched on");
         if (_raises is not null) Await(_raises.CreateAsync, BootLimit, "the buckets for raises are made");
         if (_backups is not null) Await(_backups.CreateAsync, BootLimit, "the buckets for backups are made");
+        if (_partitions is not null) Await(_partitions.CreateAsync, BootLimit, "the buckets with partitions are made");
         RunSafetyPhase();
         RunLivenessPhase();
         RecordBeliefs();
         if (!_world.Plan.Buckets.IsEmpty) _world.History.TimersAtRest = CountTimersAtRest();
         if (_raises is not null) Await(_raises.ReadAllAsync, LivenessLimit, "every key of a raised bucket can be read");
+        if (_partitions is not null) Await(_partitions.AwaitSweepAsync, LivenessLimit, "every trim is swept");
         if (_catalog is not null) Await(_catalog.FinishAsync, LivenessLimit, "changed buckets can be read, and the catalog can change");
         if (_world.Plan.DataClients > 0) Await(new ExpiryClients(_world).ReadAllAsync, LivenessLimit, "expired values are read");
         Await(_registers.ReadAllAsync, LivenessLimit, "every linearizable key can be read after the reaping");
@@ -177,6 +183,7 @@ internal sealed class SimulationRun
         if (_transactions is not null) _tasks.Add(_world.Outside.Run(_transactions.RunAsync));
         if (_raises is not null) _tasks.Add(_world.Outside.Run(_raises.RunAsync));
         if (_backups is not null) _tasks.Add(_world.Outside.Run(_backups.RunAsync));
+        if (_partitions is not null) _tasks.Add(_world.Outside.Run(_partitions.RunAsync));
         _world.Loop.RunUntil(() => _world.IsSafetyOver, TimeSpan.MaxValue);
     }
 
@@ -203,6 +210,7 @@ internal sealed class SimulationRun
         if (_raises is not null) Await(_raises.StopAsync, LivenessLimit, "the clients of raised buckets come to their end");
         if (_transactions is not null) Await(_transactions.FinishAsync, LivenessLimit, "a transaction commits on every key");
         if (_backups is not null) Await(_backups.FinishAsync, LivenessLimit, "a backup and an increment succeed");
+        if (_partitions is not null) Await(_partitions.FinishAsync, LivenessLimit, "every partition takes an append, and can be read");
         Await(_registers.ReadAllAsync, LivenessLimit, "every linearizable key can be read");
         if (!_clients.IsEmpty) Await(() => new FinalReads(_world, _clients).RunAsync(), LivenessLimit, "every key can be read and written");
         Await(() => new FinalData(_world).RunAsync(), LivenessLimit, "every value that merges by itself can be read");
@@ -263,6 +271,8 @@ internal sealed class SimulationRun
         Handovers = _conditions.Handovers.Count(static handover => !handover.Condition.IsDrained),
         Returns = _conditions.Returns,
         Raises = _raises?.EndedEarly ?? 0,
+        Pages = _world.History.Partitions.Pages.Count(page => page.End < _world.SafetyEnd),
+        Appends = _world.History.Partitions.Writes.Count(write => write.Keys is null && write.End < _world.SafetyEnd),
         RestorePoints = _backups?.Points ?? 0,
         Faults = _world.History.Faults.GroupBy(static fault => fault.Kind)
             .ToImmutableSortedDictionary(static kind => kind.Key, static kind => kind.Count(), StringComparer.Ordinal),

@@ -21,6 +21,7 @@ internal sealed class CatalogScenarios(Stage stage)
         Of("stray-writes", static it => it.StrayWritesAsync(), PlantedBug.AcceptOverwritesStray, PlantedBug.StraysDropped),
         Of("stray-hints", static it => it.StrayHintsAsync(), PlantedBug.StraysDropped) with { Nodes = 5 },
         Of("stray-leaves", static it => it.StrayLeavesAsync()) with { Nodes = 4 },
+        Of("stray-partitions", static it => it.StrayPartitionsAsync(), PlantedBug.StraysDropped) with { Nodes = 4 },
         Of("stale-coordinator", static it => it.StaleCoordinatorAsync(), PlantedBug.PlainReadNotFenced),
         Of("stale-proposer", static it => it.StaleProposerAsync(), PlantedBug.CopyVersionIgnored),
         Of("lost-catalog", static it => it.ForgetAsync(isRestored: false), PlantedBug.LostCatalogVotes, PlantedBug.LostCatalogCreates),
@@ -61,6 +62,18 @@ internal sealed class CatalogScenarios(Stage stage)
         stage.Isolate();
         await stage.UntilAsync(() => stage.C.Service<NodeCatalog>().StateOf("locks") == BucketState.Linearizable);
         await CrashAsync(stage.C);
+    }
+
+    /// <summary>C places keys by their whole names, while the others learn that they share a partition. Then it writes once more.</summary>
+    private async Task StrayPartitionsAsync()
+    {
+        stage.Isolate(stage.C);
+        await stage.PassAsync(15);
+        (string, BucketProperties)[] kinds = [("split", Plain), ("split-locks", Locks)];
+        foreach (var (bucket, kind) in kinds)
+            await Task.WhenAll(PutAllAsync(stage.C, bucket, WriteMode.One), SetAsync(stage.A, bucket, kind with { PartitionBy = "k" }));
+        stage.Isolate();
+        await Task.WhenAll(Keys.Select(key => _client.PutAsync(stage.C, ("split", $"late-{key}"), WriteMode.Quorum)));
     }
 
     /// <summary>C is switched off as soon as it has left the ring.</summary>

@@ -1,8 +1,10 @@
 using System.Text;
 using OrleansKv.Changes;
 using OrleansKv.Coordination.Consensus;
+using OrleansKv.Listing;
 using OrleansKv.Simulation.Changes;
 using OrleansKv.Simulation.Linearizable;
+using OrleansKv.Simulation.Partitions;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
 using static OrleansKv.Simulation.Scenarios.Stage;
@@ -17,10 +19,17 @@ internal static class FastPathScenarios
     private static readonly BucketProperties Plain =
         new(3, QuorumSize.Quorum, QuorumSize.Quorum, ConflictPolicy.Siblings, Consistency.Eventual);
 
+    /// <summary>It lies where the stage's key does.</summary>
+    private static readonly ObjectKey Row = Key with { Key = Key.Key + PartitionWorkload.OthersSeparator };
+
     public static ImmutableArray<DirectedScenario> All { get; } =
     [
-        new("copied-vote", stage => CopiedVoteAsync(stage, ReadAsync), PlantedBug.CopyCountsAsVote),
+        new("copied-vote", stage => CopiedVoteAsync(stage, ReadAsync, Key), PlantedBug.CopyCountsAsVote),
         new("copied-change", CopiedChangeAsync, PlantedBug.CopyCountsAsVote),
+        new("copied-row", stage => CopiedVoteAsync(stage, ReadPageAsync, Row), PlantedBug.CopiedRowTrusted)
+        {
+            Adjust = static plan => plan with { HasPartitions = true },
+        },
         new("racing-minters", RacingMintersAsync, PlantedBug.OtherRecordReplaced)
         {
             Adjust = static plan => plan with { Buckets = plan.Buckets.Add(Bucket, Plain) },
@@ -31,24 +40,25 @@ internal static class FastPathScenarios
     /// Only A has accepted a write. B wins a term with C, misses that write, and fails after its own accept. Repair then copies the write
     /// to C. So a majority holds it, but B's record will replace it. B's steps are delivered by hand, so that it fails between two.
     /// </summary>
-    private static async Task CopiedVoteAsync(Stage stage, Func<Stage, Task<string?>> readAtC)
+    private static async Task CopiedVoteAsync(Stage stage, Func<Stage, Task<string?>> readAtC, ObjectKey key)
     {
         await stage.PauseRepairAsync();
-        await stage.DoAsync(stage.A, Put("first"));
+        await stage.Sender.InsistAsync(stage.A, key, Put("first"));
+        await stage.PassAsync(0.1);
         var first = RegisterRecords.ProposalOf(LastStored())!;
         stage.Isolate(stage.A);
-        await stage.TryAsync(stage.A, Put("half"));
+        await stage.Sender.SendAsync(stage.A, new RegisterCall(key, Put("half")));
         var (half, version) = (LastStored(), stage.World.Ring.VersionOf(stage.Range));
 
         var term = CasPaxos.TermAfter(RegisterRecords.BallotOf(half), default);
-        var prepare = new ConsensusRequest(ConsensusStep.Prepare, stage.Range, version, 3, Key, term);
+        var prepare = new ConsensusRequest(ConsensusStep.Prepare, stage.Range, version, 3, key, term);
         await StepAsync(stage.B, prepare);
         await StepAsync(stage.C, prepare);
         var fence = first with { Ballot = term + 1 };
         await StepAsync(stage.B, prepare with { Step = ConsensusStep.Accept, Ballot = fence.Ballot, Proposal = fence });
         var replica = stage.C.Replica(stage.Range).AsReference<IReplicaExchangeGrain>();
         var root = await stage.C.Process!.Run(() => replica.GetRootAsync(new ExchangeScope(version, 3)).AsTask());
-        var copy = new MergeCommand(Key, half, ConflictPolicy.LastWriteWins, version) { RepairTicket = root.RepairTicket };
+        var copy = new MergeCommand(key, half, ConflictPolicy.LastWriteWins, version) { RepairTicket = root.RepairTicket };
         await stage.C.Process.Run(() => replica.RepairAsync([copy]).AsTask());
 
         stage.Isolate(stage.B);
@@ -57,9 +67,9 @@ internal static class FastPathScenarios
         stage.Isolate(stage.A);
         await stage.PassAsync(8);
         stage.Expect(seen == "half", "the read found no majority that holds the write");
-        stage.Expect((await stage.DoAsync(stage.B, Read)).Value == seen, "a value vanished after a read had seen it");
+        stage.Expect((await stage.Sender.InsistAsync(stage.B, key, Read)).Value == seen, "a value vanished after a read had seen it");
 
-        VersionSet LastStored() => stage.World.History.Stored.Last(static stored => stored.Key == Key).Set;
+        VersionSet LastStored() => stage.World.History.Stored.Last(stored => stored.Key == key).Set;
 
         async Task StepAsync(SimulatedNode node, ConsensusRequest step)
         {
@@ -70,13 +80,20 @@ internal static class FastPathScenarios
 
     private static async Task<string?> ReadAsync(Stage stage) => (await stage.DoAsync(stage.C, Read)).Value;
 
+    private static async Task<string?> ReadPageAsync(Stage stage)
+    {
+        var request = new KeyListRequest(Row.Bucket, Prefix: Row.Key);
+        var page = await stage.C.Process!.Run(() => stage.C.Lists.ListValuesAsync(request, default).AsTask());
+        return page.Keys is [var row] ? Encoding.UTF8.GetString(row.Versions[0].Value.AsSpan()) : null;
+    }
+
     /// <summary>The same trap for a reader of the change feed.</summary>
     private static async Task CopiedChangeAsync(Stage stage)
     {
         var properties = RegisterSender.Properties(3) with { Changes = true };
         var put = await stage.A.Process!.Run(() => stage.A.Coordinator.PutBucketAsync(Key.Bucket, properties, default).AsTask());
         stage.Expect(put.Error is null, "the bucket got no feed");
-        await CopiedVoteAsync(stage, ReadFeedAsync);
+        await CopiedVoteAsync(stage, ReadFeedAsync, Key);
 
         static async Task<string?> ReadFeedAsync(Stage stage)
         {

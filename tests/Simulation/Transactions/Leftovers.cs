@@ -36,7 +36,7 @@ internal static class Leftovers
     private static async Task<string?> InspectAsync(SimulatedNode node, ObjectKey key)
     {
         var ring = node.Service<CurrentRing>().Snapshot;
-        var range = KeySpace.RangeOf(key.Bucket, key.Key, ring.KeyRanges);
+        var range = KeySpace.RangeOf(key, node.Service<NodeCatalog>().SeparatorOf(key.Bucket), ring.KeyRanges);
         var held = await node.Process!.Run(() => node.Replica(range).ReadAsync(key, ring.VersionOf(range)).AsTask());
         var (set, place) = (held.Set ?? VersionSet.Empty, $"{key.Bucket}/{key.Key} on {node.Name}");
         return held.Status == ReadStatus.StaleRing ? $"{place} cannot be read"

@@ -28,7 +28,7 @@ internal sealed record SiblingDocument(
 
 /// <summary>Any error.</summary>
 internal sealed record ProblemDocument(
-    string? Code, string? Detail, int Needed, int Got, ReplicaDocument[]? Replicas, string? Outcome, int? Operation);
+    string? Code, string? Detail, int Needed, int Got, ReplicaDocument[]? Replicas, string? Outcome, int? Operation, long? Last);
 
 /// <summary>A replica's part in an error.</summary>
 internal sealed record ReplicaDocument(string Node, string Status, string? Detail);

@@ -1,3 +1,4 @@
+using OrleansKv.Partitions;
 using OrleansKv.Primitives;
 using OrleansKv.Primitives.Crdts;
 using OrleansKv.Replicas;
@@ -93,6 +94,7 @@ public sealed class RangeKeysModelTests
         var sound = named.FindAll(static key => !key.Is(KeyTraits.Damaged));
         Assert.Equal(named.Where(static key => key.Key.Bucket == Plain), new RangeScan(keys).AllNames(Plain, "", null));
         CheckOrders(new RangeScan(keys), sound, random);
+        CheckIntervals(new RangeScan(keys), named.FindAll(static key => key.Key.Bucket == Plain), random);
         CheckTotals(keys, all);
         await CheckCellsAsync(keys, named.FindAll(static key => key is { Key.Bucket: Cells, CellEnd: not 0 }), random);
         Assert.Equal(sound.Count, await keys.VerifyAsync());
@@ -129,6 +131,16 @@ public sealed class RangeKeysModelTests
         }
 
         static IEnumerable<ulong> Hashes(IEnumerable<IndexedKey> keys) => keys.Select(static key => key.Hash);
+    }
+
+    private static void CheckIntervals(RangeScan scan, List<IndexedKey> all, Random random)
+    {
+        for (var i = 0; i < 10; i++)
+        {
+            var keys = new KeyInterval(NextText(random, 2), NextText(random, 2), IsReverse: i % 2 == 0);
+            var expected = all.Where(key => keys.Contains(key.Key.Key)).OrderBy(static key => key.Key.Key, keys.Order());
+            Assert.Equal(expected, scan.Within(Plain, keys));
+        }
     }
 
     private static void CheckTotals(RangeKeys keys, List<PlacedKey> all)

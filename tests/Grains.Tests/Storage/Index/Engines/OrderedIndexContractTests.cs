@@ -122,9 +122,10 @@ public abstract class OrderedIndexContractTests : IDisposable
             var within = model.Where(row => Order.Compare(row.Key, from) >= 0 && Order.Compare(row.Key, end) < 0).ToList();
             for (var count = random.Next(1 << random.Next(13)); count > 0; count--) batch[AnyKey()] = AnyValue();
             if (random.Next(4) == 0) within.ForEach(row => batch[row.Key] = null);
-            var cursor = _index.Seek(from, end);
+            var (cursor, backwards) = (_index.Seek(from, end), _index.Seek(from, end, isReverse: true));
             _index.Write([.. batch]);
             Assert.Equal(Text(within), Text(cursor));
+            Assert.Equal(Text(Enumerable.Reverse(within)), Text(backwards));
             foreach (var (key, value) in batch) model = value is null ? model.Remove(key) : model.SetItem(key, value);
             sinceFlush.Add(model);
         }
