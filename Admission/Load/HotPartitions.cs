@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using OrleansKv.Replicas;
 using OrleansKv.Traffic;
 
 namespace OrleansKv.Admission.Load;

@@ -2,7 +2,6 @@ using System.Globalization;
 using OrleansKv.Changes;
 using OrleansKv.Client.Api.Listing;
 using OrleansKv.Client.Api.Routing;
-using OrleansKv.Coordination;
 using OrleansKv.Listing;
 
 namespace OrleansKv.Client.Api.Changes;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using OrleansKv.Client.Api.Objects;
-using OrleansKv.Client.Api.Problems;
 using OrleansKv.Partitions;
 
 namespace OrleansKv.Client.Api.Partitions;
@@ -35,6 +35,7 @@ internal static class BatchReader
             if (type is null || !RequestHeaders.IsContentType(type)) throw new BadInputException($"values[{index}]: {Shape}");
         }
 
-        return new(value ?? throw new BadInputException($"values[{index}]: {Shape}"), type is "" ? null : type);
+        if (value is null) throw new BadInputException($"values[{index}]: {Shape}");
+        return new(ImmutableCollectionsMarshal.AsImmutableArray(value), type is "" ? null : type);
     }
 }

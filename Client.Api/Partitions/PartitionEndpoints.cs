@@ -1,11 +1,11 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using OrleansKv.Admission.Gate;
 using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Cluster;
-using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
@@ -128,7 +128,10 @@ internal sealed class PartitionEndpoints(
         using var room = await queue.TakeTurnAsync(context, bucket, body.Length);
         if (room is null) return null;
         BodyDigests.Check(headers, body);
-        var request = new AppendRequest(bucket, partition, isBatch ? BatchReader.Read(body, options.MaxValueBytes) : [new(body, type)])
+        var values = isBatch
+            ? BatchReader.Read(body, options.MaxValueBytes)
+            : [new(ImmutableCollectionsMarshal.AsImmutableArray(body), type)];
+        var request = new AppendRequest(bucket, partition, values)
         {
             Expect = expected,
             IdempotencyKey = RequestHeaders.IdempotencyKeyOf(headers),

@@ -143,7 +143,7 @@ internal sealed record HistoryReply([property: Id(0)] HistoryStatus Status, [pro
 
     /// <summary>After a read: the separator of each partitioned bucket among the keys, which decides their ranges.</summary>
     [Id(8), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public Dictionary<string, string>? Separators { get; init; }
+    public ImmutableDictionary<string, string>? Separators { get; init; }
 
     public static HistoryReply Of(RequestError error) => new(HistoryStatus.Void) { Error = error };
 }

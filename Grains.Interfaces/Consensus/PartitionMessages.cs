@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using OrleansKv.Partitions;
-using OrleansKv.Versioning;
-
 namespace OrleansKv.Consensus;
 
 /// <summary>Goes with each operation in a partitioned bucket. Sent only from feature level 3 on.</summary>

@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using OrleansKv.Access;
 using OrleansKv.Deletions;
-using OrleansKv.Partitions;
 
 namespace OrleansKv.Listing;
 
@@ -212,7 +211,7 @@ internal sealed record HeldNames(
     [Id(6)]
     internal bool MetIntents { get; init; }
 
-    /// <summary>The heads that have a trim which is not swept yet; null for none. Only consensus can tell which keys it has taken.</summary>
+    /// <summary>The heads with a trim that is not swept yet; null for none. Only consensus can tell which keys it has taken.</summary>
     [Id(7)]
     internal ImmutableArray<string>? TrimmedHeads { get; init; }
 }

@@ -1,6 +1,5 @@
-using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using OrleansKv.Access;
-using OrleansKv.Coordination;
 using OrleansKv.Listing;
 
 namespace OrleansKv.Partitions;
@@ -28,8 +27,15 @@ public interface IPartitionGrain : IGrainWithIntegerKey
 /// <summary>A value to append.</summary>
 /// <param name="Value">The bytes.</param>
 /// <param name="ContentType">The media type; null for none.</param>
-[GenerateSerializer, Immutable, Alias("kv.AppendValue")]
-public sealed record AppendValue([property: Id(0)] byte[] Value, [property: Id(1)] string? ContentType = null);
+[GenerateSerializer(IncludePrimaryConstructorParameters = false), Immutable, Alias("kv.AppendValue")]
+public sealed record AppendValue(ImmutableArray<byte> Value, [property: Id(1)] string? ContentType = null)
+{
+    [Id(0)]
+    private readonly byte[]? _bytes = ImmutableCollectionsMarshal.AsArray(Value);
+
+    /// <summary>The bytes.</summary>
+    public ImmutableArray<byte> Value => ImmutableCollectionsMarshal.AsImmutableArray(_bytes);
+}
 
 /// <summary>An append to a partition.</summary>
 /// <param name="Bucket">A linearizable, partitioned bucket.</param>
@@ -56,7 +62,7 @@ public sealed record AppendRequest(
     public TimeSpan? Timeout { get; init; }
 
     /// <summary>It has not been checked yet, so any part may be missing.</summary>
-    internal long Bytes() => Values.IsDefault ? 0 : Values.Sum(static each => (long)(each?.Value?.Length ?? 0));
+    internal long Bytes() => Values.IsDefault ? 0 : Values.Sum(static each => each is { Value.IsDefault: false } ? each.Value.Length : 0L);
 }
 
 /// <summary>The outcome of an append.</summary>

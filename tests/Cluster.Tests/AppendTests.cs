@@ -42,7 +42,7 @@ public sealed class AppendTests : IAsyncLifetime
 
         var entries = await client.ListValuesAsync("log", new() { Prefix = "p/" }).ToListAsync();
         var values = entries.ConvertAll(static entry => Encoding.ASCII.GetString(entry.Value.Bytes.Span));
-        Assert.Equal(Enumerable.Range(1, entries.Count).Select(static number => $"p/{number:D20}"), entries.Select(static each => each.Key));
+        Assert.All(entries, static (entry, i) => Assert.Equal($"p/{i + 1:D20}", entry.Key));
         Assert.Equal(values.Count, values.Distinct().Count());
         Assert.All(_acknowledged, each => Assert.Equal(each.Key, values[(int)each.Value - 1]));
         var byCaller = values.Where(_acknowledged.ContainsKey).GroupBy(static value => value.Split(' ')[0]);

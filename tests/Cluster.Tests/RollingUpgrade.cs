@@ -77,7 +77,7 @@ internal sealed class RollingUpgrade(ProcessCluster cluster, string released) : 
         }
     }
 
-    /// <summary>An earlier release would place the keys elsewhere. So no process, old or new, takes the property before all know it.</summary>
+    /// <summary>An earlier release would place the keys elsewhere. So no node, old or new, takes the property before all know it.</summary>
     private async Task AskForPartitionsAsync(bool areAllowed)
     {
         foreach (var node in Nodes)

@@ -16,7 +16,7 @@ public sealed class PublicSurfaceTests
         "PinnedAttribute", "PinnedGrain", "INodeStore", "RecordDamagedException", "StoreFailedException", "StoreFullException",
         "StoreOverloadedException", "StoreUnavailableException", "StoreUnusableException",
         "ICoordinatorGrain", "IDataGrain", "IListingGrain", "IClusterGrain", "IAccessGrain", "IPlanGrain", "IRepairGrain", "IRestoreGrain",
-        "AccessRefusedException",
+        "IPartitionGrain", "AccessRefusedException",
     ];
 
     private static readonly HashSet<Type> Public =

@@ -1,12 +1,6 @@
-using System.Text.Json.Nodes;
 using OrleansKv.Client;
-using OrleansKv.Client.Api;
-using OrleansKv.Client.Api.Buckets;
 using OrleansKv.Commands.Data.Screen;
-using OrleansKv.Commands.Plans;
-using OrleansKv.Coordination;
 using OrleansKv.Listing;
-using Spectre.Console;
 
 namespace OrleansKv.Commands.Data.Buckets;
 

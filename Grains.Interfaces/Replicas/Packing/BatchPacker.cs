@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
 using Orleans.Serialization;
-using OrleansKv.Partitions;
 using OrleansKv.Redis;
 using OrleansKv.Transactions;
 

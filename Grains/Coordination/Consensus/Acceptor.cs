@@ -13,7 +13,6 @@
 //    holds for an accepted record, and for any record above the promise. A copy from repair may have come after such a proposer's query.
 
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
 using OrleansKv.Topology.Ring;
@@ -66,7 +65,7 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         : node.Completeness.CompleteUpTo(request.Range, request.RingVersion, RecordKinds.Votes) < request.N ? new(ConsensusStatus.NoVote)
         : null;
 
-    /// <summary>Whether the bucket's separator is about to change, or places the key in another range. The caller has missed that.</summary>
+    /// <summary>Whether the bucket's separator is about to change, or places the key in another range. The caller missed that.</summary>
     public bool IsMisplaced(ConsensusRequest request) =>
         node.Catalog?.Find(request.Key.Bucket) is { } entry
         && ((entry.ReservedFor is { } next && next.PartitionBy != entry.Properties?.PartitionBy)

@@ -13,7 +13,6 @@ using System.Collections.Concurrent;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Topology.Membership;
-using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Coordination.Consensus;
 

@@ -13,7 +13,6 @@
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Redis.Commands.Scripts;
-using OrleansKv.Transactions;
 
 namespace OrleansKv.Coordination.Consensus;
 

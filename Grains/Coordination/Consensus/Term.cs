@@ -35,8 +35,8 @@ internal sealed class Term
     private long _removals;
 
     /// <summary>
-    /// The own replica held the same records as a quorum, when repair had copied so many to it. All later writes of the term reach it, so it
-    /// stays complete. But another copy may be a half-accepted write.
+    /// The own replica held the same records as a quorum, when repair had copied so many to it. All later writes of the term reach it, so
+    /// it stays complete. But another copy may be a half-accepted write.
     /// </summary>
     private long _completeAtCopies = -1;
 

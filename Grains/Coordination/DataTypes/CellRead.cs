@@ -3,7 +3,6 @@ using OrleansKv.Coordination.Reads;
 using OrleansKv.Coordination.Walks;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Log;
-using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Coordination.DataTypes;
 

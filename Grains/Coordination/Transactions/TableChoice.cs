@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Topology.Membership;
-using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Coordination.Transactions;
 

@@ -2,7 +2,6 @@ using OrleansKv.Coordination.Buckets;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Coordination.Writes;
-using OrleansKv.Topology.Ring;
 using OrleansKv.Usage;
 
 namespace OrleansKv.Coordination.Usage;

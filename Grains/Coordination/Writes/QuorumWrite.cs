@@ -19,7 +19,6 @@
 
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Topology.Membership;
-using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Coordination.Writes;
 

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace OrleansKv.Primitives.Consensus;
 
 /// <summary>An appended value that may not be stored under its own key yet. The time is in Unix milliseconds.</summary>

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Text;
 using OrleansKv.Listing;
 
@@ -39,7 +38,7 @@ internal static class RequestRules
     {
         if (value.IsDefault) return Invalid("There is no value.");
         if (value.Length > options.MaxValueBytes)
-            return new RequestError(KvErrorCode.ValueTooLarge, $"The value has {value.Length} bytes; {options.MaxValueBytes} is the limit.");
+            return new(KvErrorCode.ValueTooLarge, $"The value has {value.Length} bytes; {options.MaxValueBytes} is the limit.");
         if (type is null) return null;
         if (type.Length > options.MaxContentTypeLength)
             return Invalid($"The media type has {type.Length} characters; {options.MaxContentTypeLength} is the limit.");

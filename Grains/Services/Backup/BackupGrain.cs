@@ -8,7 +8,6 @@ using OrleansKv.Coordination.Catalog;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Pinning;
 using OrleansKv.Services.Changes.Journals;
-using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Services.Backup;
 
@@ -83,7 +82,7 @@ internal sealed class BackupGrain(
         var separators = new Dictionary<string, string>();
         foreach (var key in reply.Keys ?? [])
             if (peers.Catalog.SeparatorOf(key.Bucket) is { } separator) separators[key.Bucket] = separator;
-        return separators.Count == 0 ? reply : reply with { Separators = separators };
+        return separators.Count == 0 ? reply : reply with { Separators = separators.ToImmutableDictionary() };
     }
 
     private BackupSource SourceOf(CatalogState state, DateTimeOffset now)

@@ -6,7 +6,6 @@ using OrleansKv.Coordination.Quorums;
 using OrleansKv.Coordination.Reads;
 using OrleansKv.Coordination.Writes;
 using OrleansKv.Topology.Membership;
-using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Services.Backup;
 

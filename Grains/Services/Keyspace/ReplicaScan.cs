@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using OrleansKv.Redis;
 using OrleansKv.Storage.Index;
 

@@ -51,12 +51,14 @@ internal sealed class PartitionListing(
     private static bool IsInPartition(KeyListRequest request, BucketProperties bucket) =>
         bucket.PartitionBy is { } separator && request.Prefix?.Contains(separator, StringComparison.Ordinal) == true;
 
-    private async ValueTask<(RequestError? Refusal, DataTarget Target, KeyInterval Keys)> PrepareAsync(KeyListRequest request, bool waits = false)
+    private async ValueTask<(RequestError? Refusal, DataTarget Target, KeyInterval Keys)> PrepareAsync(
+        KeyListRequest request, bool waits = false)
     {
         // A key and a NUL name the place just behind that key.
         var refusal = RequestRules.CheckLength(request.Prefix ?? "", "prefix")
             ?? RequestRules.CheckLength(request.From is [.. var key, '\0'] ? key : request.From ?? "", "key in 'from'")
-            ?? RequestRules.CheckLength(request.To ?? "", "key in 'to'") ?? RequestRules.CheckLimit(request.Limit ?? ListLimits.DefaultPage);
+            ?? RequestRules.CheckLength(request.To ?? "", "key in 'to'")
+            ?? RequestRules.CheckLimit(request.Limit ?? ListLimits.DefaultPage);
         if (refusal is not null) return (refusal, null!, null!);
         (refusal, var target) = await runner.PrepareAsync(
             new(request.Bucket, RequestRunner.AnyKey), r: null, w: null, timeout: null, sloppy: null,

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using OrleansKv.Admission.Memory;
 using OrleansKv.Changes;
 using OrleansKv.Coordination.Consensus;
@@ -63,8 +62,7 @@ internal sealed class PartitionGrain(
         using var room = target.Room;
         var separator = target.Bucket.PartitionBy!;
         if (RequestRules.CheckPartition(request.Partition, separator) is { } badName) return new(badName.NotDone(), []);
-        var values = request.Values.Select(static each =>
-            ValueChecksum.Create(ImmutableCollectionsMarshal.AsImmutableArray(each.Value), each.ContentType));
+        var values = request.Values.Select(static each => ValueChecksum.Create(each.Value, each.ContentType));
         var append = OperationOf(
             RegisterAction.Append, request.IdempotencyKey, new(separator) { Values = [.. values], Expect = request.Expect });
         var (error, answer, _) = await ProposeAsync(
@@ -83,10 +81,7 @@ internal sealed class PartitionGrain(
         if (request.Expect < 0) return RequestRules.Invalid("expect must be a number that the partition has given, or 0.");
         if (request.Ttl is { } ttl && RequestRules.CheckTtl(ttl, options) is { } badTtl) return badTtl;
         foreach (var each in request.Values)
-        {
-            var value = ImmutableCollectionsMarshal.AsImmutableArray(each?.Value);
-            if (RequestRules.CheckContent(value, each?.ContentType, options) is { } badValue) return badValue;
-        }
+            if (RequestRules.CheckContent(each?.Value ?? default, each?.ContentType, options) is { } badValue) return badValue;
 
         return request.Bytes() > options.MaxValueBytes
             ? new(KvErrorCode.ValueTooLarge, $"The values have {request.Bytes()} bytes together; {options.MaxValueBytes} is the limit.")

@@ -31,7 +31,7 @@ internal enum RowKind : byte
     /// <summary>By bucket and the key's UTF-8 bytes: the state of a key that has another place in that order.</summary>
     Utf8Name = (byte)'U',
 
-    /// <summary>The same as by name, for cells that are not removed. A set that serves as a queue has had far more elements than it has.</summary>
+    /// <summary>By name, the cells that are not removed. A set that serves as a queue has had far more elements than it has.</summary>
     PresentCell = (byte)'P',
 
     /// <summary>With a segment's number in place of the range: what is live in it.</summary>

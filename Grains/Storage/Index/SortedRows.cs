@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Row = System.Collections.Generic.KeyValuePair<byte[], byte[]?>;
 
 namespace OrleansKv.Storage.Index;

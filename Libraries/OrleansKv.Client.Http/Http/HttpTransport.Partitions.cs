@@ -1,5 +1,4 @@
 using System.Net;
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using OrleansKv.Client.Transport;
 using OrleansKv.Replicas;

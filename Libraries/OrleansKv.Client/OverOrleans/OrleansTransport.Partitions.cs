@@ -24,7 +24,7 @@ internal sealed partial class OrleansTransport
         if (result.Error.Code == KvErrorCode.PreconditionFailed) failure.LastNumber = result.Last;
         throw failure;
 
-        AppendValue ValueOf(ReadOnlyMemory<byte> value) => new(value.ToArray(), options.ContentType);
+        AppendValue ValueOf(ReadOnlyMemory<byte> value) => new([.. value.Span], options.ContentType);
     }
 
     public async Task TrimAsync(string address, ObjectKey partition, string? to, CancellationToken cancellationToken)

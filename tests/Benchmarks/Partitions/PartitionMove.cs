@@ -18,14 +18,14 @@ internal static class PartitionMove
         await first.SendAsync(HttpMethod.Put, $"buckets/{BulkLoad.Bucket}", new { conflict = "lww", partitionBy = "-" });
         Console.WriteLine($"partitions: {keys:N0} keys in one partition\n\n| phase | s | peak MB | work |\n|---|---:|---:|---|");
         var (clock, nodes, peak) = (Stopwatch.StartNew(), cluster.Nodes.ToList(), 0.0);
-        await new BulkLoad(cluster.Nodes, ValueBytes, token).RunAsync(Enumerable.Range(0, keys));
+        await new BulkLoad(cluster.Nodes, ValueBytes, token).RunAsync(Enumerable.Range(0, keys), CancellationToken.None);
         Row("fill", $"{await first.MetricAsync("kv_store_live_bytes") / 1e6:N0} MB on each node");
         foreach (var differences in (int[])[10, 100, 1_000])
         {
             await last.KillAsync();
             // Strict writes leave no hints.
             await new BulkLoad(cluster.Nodes[..^1], ValueBytes, token) { Query = "w=2&sloppy=false" }
-                .RunAsync(Enumerable.Range(0, differences).Select(_ => random.Next(keys)).Distinct().ToList());
+                .RunAsync(Enumerable.Range(0, differences).Select(_ => random.Next(keys)).Distinct().ToList(), CancellationToken.None);
             var (repaired, sent) = (await SumAsync(cluster.Nodes[..^1], Keys), await SumAsync(cluster.Nodes[..^1], Bytes));
             clock.Restart();
             await last.StartAsync();

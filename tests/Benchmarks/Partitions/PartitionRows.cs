@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net.Http.Json;
+using System.Text.Json.Nodes;
 using OrleansKv.Benchmarks.Peers;
 
 namespace OrleansKv.Benchmarks.Partitions;
@@ -13,6 +14,7 @@ internal sealed class PartitionRows(KvNodes kv, EtcdPeer etcd, int keys, Cancell
     private const int ReadKeys = 20_000;
 
     private const string Get = "GET of one key", First = "first 20", Last = "last 20", Behind = "first 20, behind 10,000 trimmed";
+    private const string Sweeping = "same during their sweep";
     private const string Range = "20 from a random key", EtcdRange = "the same in etcd", Put = "PUT, without partitions", Append = "append";
     private const string Pages = "GET log/keys?prefix=p/&values=page&limit=20";
 
@@ -21,7 +23,8 @@ internal sealed class PartitionRows(KvNodes kv, EtcdPeer etcd, int keys, Cancell
     public async Task<bool> RunAsync(TimeSpan time, TimeSpan warmUp)
     {
         await kv.StartAsync(token);
-        await kv.ConfigureAsync("log", PeerRow.Linearizable + ",\"partitionBy\":\"/\"", token);
+        foreach (var bucket in (string[])["log", "appended"])
+            await kv.ConfigureAsync(bucket, PeerRow.Linearizable + ",\"partitionBy\":\"/\"", token);
         await kv.ConfigureAsync(KvNodes.Bucket, PeerRow.Linearizable, token);
         var clock = Stopwatch.StartNew();
         await Parallel.ForAsync(0, keys / Batch, new ParallelOptions { MaxDegreeOfParallelism = 2 }, (_, _) => FillAsync());
@@ -41,16 +44,17 @@ internal sealed class PartitionRows(KvNodes kv, EtcdPeer etcd, int keys, Cancell
             (EtcdRange, each => new SocketLoad(etcd.Doors, etcd.NewWire, Workload.Uniform(Operation.ReadRange, ReadKeys))
                 .RunAsync(PeerRow.Many, each)),
             (Put, Writes(static key => $"PUT {KvNodes.Bucket}/keys/{key}")),
-            (Append, Writes(static _ => "POST log/partitions/appended")),
+            (Append, Writes(static _ => "POST appended/partitions/p")),
         ];
         foreach (var (_, runAsync) in rows) await runAsync(warmUp);
         var reports = new List<(string Name, LoadReport Report)>();
         for (var round = 0; round < Rounds; round++)
             foreach (var (name, runAsync) in rows) reports.Add((name, await runAsync(time)));
-        // Last, and from the moment of each trim, so that its sweep is a part of this row and of no other.
         for (var round = 0; round < Rounds; round++)
         {
             await TrimAsync();
+            reports.Add((Sweeping, await Reads(static _ => Pages, Page)(time)));
+            await kv.Servers[0].AwaitAsync(IsSweptAsync, token);
             reports.Add((Behind, await Reads(static _ => Pages, Page)(time)));
         }
 
@@ -69,7 +73,8 @@ internal sealed class PartitionRows(KvNodes kv, EtcdPeer etcd, int keys, Cancell
 
         Console.WriteLine();
         var isWell = reports.All(static row => row.All(static each => each.Errors == 0));
-        foreach (var row in (string[])[First, Last, Behind]) isWell &= Target.Judge($"GETs for the {row}", Ratio(Get, row), 3, false);
+        foreach (var row in (string[])[First, Last, Behind, Sweeping])
+            isWell &= Target.Judge($"GETs for the {row}", Ratio(Get, row), 3, isLeast: false);
         return isWell & Target.Judge("ranges to etcd's", Ratio(Range, EtcdRange), 2, isLeast: true)
             & Target.Judge("appends to PUTs", Ratio(Append, Put), 1, isLeast: true);
 
@@ -98,6 +103,13 @@ internal sealed class PartitionRows(KvNodes kv, EtcdPeer etcd, int keys, Cancell
             using var answer = await http.PostAsJsonAsync(new Uri(kv.Urls.First(), "/v1/buckets/log/partitions/p/batch"), body, token);
             return (int)answer.StatusCode < 500 && answer.EnsureSuccessStatusCode().IsSuccessStatusCode;
         }
+    }
+
+    private async Task<bool> IsSweptAsync()
+    {
+        using var http = Peer.NewHttp();
+        var usage = await http.GetFromJsonAsync<JsonNode>(new Uri(kv.Urls.First(), "/v1/buckets/log/usage"), token);
+        return (long)usage!["keys"]! <= keys - (_trims * Trimmed);
     }
 
     private async Task TrimAsync()

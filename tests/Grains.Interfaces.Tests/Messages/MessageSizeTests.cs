@@ -6,6 +6,7 @@ using OrleansKv.Backup;
 using OrleansKv.Changes;
 using OrleansKv.Coordination;
 using OrleansKv.Listing;
+using OrleansKv.Partitions;
 using OrleansKv.Reaping;
 using OrleansKv.Redis;
 using OrleansKv.Replicas;
@@ -32,6 +33,7 @@ public sealed class MessageSizeTests
         new PackedBatch(new(new("node-1", 1), [new Envelope(1, new ReadDone(new(ReadStatus.Found, Set)))])),
         new PackedMerges([new CallBatch(Content.Value)], new CallBatch([0]), 1, 1, null),
         new BulkRequest("bucket", [new BulkPut("key", Content.Value)]),
+        new AppendRequest("bucket", "partition", [new(Content.Value)]),
         new ImportBatch([new ImportedKey("key", Content.Value)], false),
         new BulkMint(default, Content, null, false),
         new BulkMinted(WriteStatus.Stored, new CallBatch(Content.Value), 0),
@@ -91,6 +93,7 @@ public sealed class MessageSizeTests
         TransactionRequest request => request.Operations[0].Value,
         TransactionResult result => result.Results[0].Value!.Content.Value,
         BulkRequest bulk => bulk.Puts[0].Value,
+        AppendRequest append => append.Values[0].Value,
         ImportBatch import => import.Keys[0].Value,
         BulkMint mint => mint.Content.Value,
         BulkMinted minted => minted.Set!.Value,

@@ -41,7 +41,7 @@ public sealed class PackedBatchTests
             .SelectMany(static name => Enumerable.Repeat(Kinds.Single(kind => kind.Name == name), 10));
         using var packer = new BatchPacker(Wire);
         var bytes = packer.Pack(BatchOf([.. kinds.Select(kind => (LinkMessage)Make(kind, random, false, isReleased: true)!)]));
-        Assert.Equal("971F7B7422626DE8", Convert.ToHexString(SHA256.HashData(bytes))[..16]);
+        Assert.Equal("439722AA1592D199", Convert.ToHexString(SHA256.HashData(bytes))[..16]);
     }
 
     [Fact]
@@ -106,6 +106,7 @@ public sealed class PackedBatchTests
     }
 
     private static bool IsNew(FieldInfo field) => field.FieldType == typeof(WriteId)
+        || field.FieldType == typeof(PartitionPart) || field.FieldType == typeof(RowPage)
         || field.Name is "_receipts" or "<Parted>k__BackingField" or "<IsTransaction>k__BackingField" or "<Replaces>k__BackingField"
             or "<LastTerm>k__BackingField" or "<WaitsBriefly>k__BackingField";
 

@@ -15,6 +15,7 @@ using OrleansKv.Hosting;
 using OrleansKv.Listing;
 using OrleansKv.Logging;
 using OrleansKv.Membership;
+using OrleansKv.Partitions;
 using OrleansKv.Reaping;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
@@ -285,6 +286,9 @@ public sealed class ClientAccessTests : IAsyncLifetime
         : type == typeof(DataDelete) ? new DataDelete(Key)
         : type == typeof(DataRead) ? new DataRead(Key)
         : type == typeof(KeyListRequest) ? new KeyListRequest("b")
+        : type == typeof(AppendRequest) ? new AppendRequest("b", "p", [new([1])])
+        : type == typeof(TrimRequest) ? new TrimRequest("b", "p")
+        : type == typeof(WaitRequest) ? new WaitRequest(new("b"), TimeSpan.Zero)
         : type.IsValueType ? Activator.CreateInstance(type)
         : null;
 

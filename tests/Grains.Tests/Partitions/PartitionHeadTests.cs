@@ -1,6 +1,5 @@
 using OrleansKv.Primitives.Consensus;
 using OrleansKv.Primitives.Versioning;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Partitions;
 

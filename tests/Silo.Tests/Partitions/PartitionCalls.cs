@@ -9,7 +9,8 @@ internal static class PartitionCalls
 
     public static string Entry(string partition, long number) => $"{partition}/{number:D20}";
 
-    public static string[] Entries(string partition, params IEnumerable<int> numbers) => [.. numbers.Select(each => Entry(partition, each))];
+    public static string[] Entries(string partition, params IEnumerable<int> numbers) =>
+        [.. numbers.Select(each => Entry(partition, each))];
 
     public static string Batch(int values) => $$"""{"values":[{{string.Join(',', Enumerable.Repeat("""{"value":"dg=="}""", values))}}]}""";
 

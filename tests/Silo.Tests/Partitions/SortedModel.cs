@@ -97,7 +97,8 @@ internal sealed class SortedModel(IKvClient client, string bucket, bool isLinear
     private async Task CheckAsync(KvListOptions options)
     {
         var expected = _values.Where(each => each.Key.StartsWith(options.Prefix!, StringComparison.Ordinal)
-            && Order.Compare(each.Key, options.From ?? "") >= 0 && (options.To is null || Order.Compare(each.Key, options.To) < 0)).ToList();
+            && Order.Compare(each.Key, options.From ?? "") >= 0 && (options.To is null || Order.Compare(each.Key, options.To) < 0))
+            .ToList();
         if (options.Reverse) expected.Reverse();
         Assert.Equal(expected.Select(static each => each.Key), await client.ListKeysAsync(bucket, options).ToListAsync());
         Assert.Equal(

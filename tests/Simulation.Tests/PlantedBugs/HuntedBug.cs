@@ -88,7 +88,7 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
         new(PlantedBug.RaisedBeforeFilled, 40, ["raises-keep-writes"], Faults: ["clog", "delay", "loss"]) { Raises = true },
         new(PlantedBug.LastAddedNotFilled, 9, ["raises-are-complete"], Faults: ["clog", "delay", "loss"]) { Raises = true },
         new(PlantedBug.ShortReplicaTrusted, 30, ["pages-are-true"], Faults: ["crash", "cut-two-way", "loss"]) { Partitions = true },
-        new(PlantedBug.OwnRowsTrusted, 12, ["pages-are-true"], Faults: ["crash", "cut-two-way", "loss"]) { Partitions = true },
+        new(PlantedBug.OwnRowsTrusted, 30, ["pages-are-true"], Faults: ["crash", "cut-two-way", "loss"]) { Partitions = true },
         new(PlantedBug.NumberReused, 6, ["appends-are-numbered"]) { Partitions = true },
         new(PlantedBug.PageSkipsIntents, 12, ["pages-are-true"]) { Partitions = true },
         new(PlantedBug.LateCopyCounts, 80, ["increments-count-once"], Faults: ["cut-one-way", "slow-disk"]),

@@ -51,7 +51,11 @@ internal sealed class PagesAreTrue : ICheck
                 foreach (var (key, value) in (write.Keys ?? []).Zip(write.Values)) _keys[key] = new(write, value);
             var numbered = history.Partitions.Numbered().Where(each => each.Append.Bucket == bucket).ToList();
             foreach (var (append, first) in numbered)
-                foreach (var (i, value) in append.Values.Index()) _keys[PartitionNames.EntryOf(append.Prefix, first + i)] = new(append, value);
+            {
+                foreach (var (i, value) in append.Values.Index())
+                    _keys[PartitionNames.EntryOf(append.Prefix, first + i)] = new(append, value);
+            }
+
             foreach (var (append, first) in numbered) NoteEntriesUpTo(append.Prefix, first, append.End);
         }
 

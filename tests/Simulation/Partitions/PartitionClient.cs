@@ -94,7 +94,7 @@ internal sealed class PartitionClient(SimulatedWorld world, string bucket, strin
         return false;
     }
 
-    private static byte[] BytesOf(string value) => Encoding.ASCII.GetBytes(value);
+    private static ImmutableArray<byte> BytesOf(string value) => [.. Encoding.ASCII.GetBytes(value)];
 
     private static IPartitionGrain PartitionsAt(SimulatedNode node) => node.Service<IGrainFactory>().GetGrain<IPartitionGrain>(0);
 
@@ -129,7 +129,7 @@ internal sealed class PartitionClient(SimulatedWorld world, string bucket, strin
     private Task<bool> PutAsync(string prefix)
     {
         var write = NewWrite(prefix, 1);
-        var put = new PutRequest(new(bucket, write.Keys![0]), [.. BytesOf(write.Values[0])], null, null, null, null, null);
+        var put = new PutRequest(new(bucket, write.Keys![0]), BytesOf(write.Values[0]), null, null, null, null, null);
         return ChangeAsync(write, $"put {put.Key.Key}", 1, async node => (await node.AnyCoordinator().PutAsync(put, default)).Error);
     }
 
@@ -137,7 +137,7 @@ internal sealed class PartitionClient(SimulatedWorld world, string bucket, strin
     {
         var write = NewWrite(prefix, _random.Next(2, 4));
         var puts = write.Keys!.Zip(write.Values, (key, value) =>
-            new TransactionOperation(TransactionAction.Put, new(bucket, key)) { Value = [.. BytesOf(value)] });
+            new TransactionOperation(TransactionAction.Put, new(bucket, key)) { Value = BytesOf(value) });
         // A key in another partition makes the transaction wait for another proposer.
         var other = new TransactionOperation(TransactionAction.Put, new(bucket, $"other{_random.Next(4)}")) { Value = [1] };
         var request = new TransactionRequest([.. _random.Chance(0.5) ? puts.Append(other) : puts]);

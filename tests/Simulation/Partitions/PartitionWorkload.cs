@@ -5,7 +5,7 @@ using OrleansKv.Simulation.World;
 
 namespace OrleansKv.Simulation.Partitions;
 
-/// <summary>The clients of a linearizable bucket with partitions and, where the stores sync and the clocks are close, of a strong one.</summary>
+/// <summary>The clients of a linearizable bucket with partitions and, in runs with syncs and close clocks, of a strong one.</summary>
 internal sealed class PartitionWorkload(SimulatedWorld world)
 {
     /// <summary>Some keys of the other linearizable clients have it, so that they share partitions.</summary>

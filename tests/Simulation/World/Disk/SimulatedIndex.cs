@@ -20,7 +20,9 @@ internal sealed class SimulatedIndex(SimulatedDisk disk, TimeProvider clock) : I
     }
 
     public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, bool isReverse = false) =>
-        _running > 0 ? Rows().Seek(from, end, isReverse) : throw new InvalidOperationException("A scan outside RunAsync would block a grain.");
+        _running > 0
+            ? Rows().Seek(from, end, isReverse)
+            : throw new InvalidOperationException("A scan outside RunAsync would block a grain.");
 
     public void Write(ReadOnlySpan<KeyValuePair<byte[], byte[]?>> rows)
     {
