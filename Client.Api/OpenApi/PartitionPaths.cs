@@ -14,10 +14,7 @@ internal static class PartitionPaths
         [.. OperationBuilder.Always, ProblemKind.ReadOnly, ProblemKind.QuorumNotMet, ProblemKind.DeadlineExceeded];
 
     private static readonly ProblemKind[] OfAppend =
-    [
-        .. OfTrim, ProblemKind.RequestTimeout, ProblemKind.PreconditionFailed, ProblemKind.ValueTooLarge,
-        ProblemKind.UnsupportedMediaType, ProblemKind.StoreFull,
-    ];
+        [.. OfTrim, ProblemKind.RequestTimeout, ProblemKind.PreconditionFailed, ProblemKind.ValueTooLarge, ProblemKind.StoreFull];
 
     public static IEnumerable<(string Path, OpenApiPathItem Item)> All(OperationBuilder operations, ApiOptions options)
     {
@@ -27,7 +24,8 @@ internal static class PartitionPaths
         append.RequestBody = new OpenApiRequestBody { Description = "The value." }.With("*/*", OperationBuilder.AnyBytes());
         var batch = operations.Operation(
             "appendBatch", "Stores several values under the partition's next numbers, all or none.", AppendParameters(),
-            [(201, operations.Json("The key and number of each value.", "AppendedBatch"))], OfAppend);
+            [(201, operations.Json("The key and number of each value.", "AppendedBatch"))],
+            [.. OfAppend, ProblemKind.UnsupportedMediaType]);
         batch.RequestBody = operations.JsonBody("AppendBatch", PartitionEndpoints.MaxBatchBytes(options));
         var trim = operations.Operation(
             "trim", "Deletes the partition's keys below one, or all of them.",

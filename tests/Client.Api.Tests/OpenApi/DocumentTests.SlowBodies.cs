@@ -26,6 +26,8 @@ public sealed partial class DocumentTests
             SlowAsync("PUT", BucketPath, "/v1/buckets/slow"),
             SlowAsync("PATCH", BucketPath, "/v1/buckets/slow"),
             SlowAsync("POST", DeletionsPath, "/v1/buckets/slow/deletions"),
+            SlowAsync("POST", PartitionPath, "/v1/buckets/slow/partitions/p"),
+            SlowAsync("POST", PartitionPath + "/batch", "/v1/buckets/slow/partitions/p/batch"),
             SlowAsync("POST", TransactionsPath, TransactionsPath),
             SlowAsync("POST", SentTrip.Path, SentTrip.Path, SentTrip.MediaType),
             SlowAsync("POST", PlansPath, PlansPath),

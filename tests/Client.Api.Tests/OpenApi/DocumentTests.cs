@@ -105,6 +105,7 @@ public sealed partial class DocumentTests : ApiTest
         await ProvokePlansAsync(provoked);
         await ProvokeBackupAsync(provoked);
         await ProvokeTransactionsAsync(provoked);
+        await ProvokePartitionsAsync(provoked);
         await ProvokeTripsAsync(provoked);
         await ProvokeImportAsync(provoked);
         await ProvokeRecoveryAsync(provoked);
