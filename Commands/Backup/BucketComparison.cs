@@ -40,7 +40,7 @@ internal sealed class BucketComparison(RestoreSelection selection, BucketPropert
     private readonly RecordSpool _spool = new();
     private readonly IOrderedIndex _rows = ScratchIndex.Open();
 
-    /// <summary>Each side's heads with open trims, by their partitions. The records that those have taken count as deleted.</summary>
+    /// <summary>Each side's heads with trims, by their partitions. The records that those have taken count as deleted.</summary>
     private readonly Dictionary<string, PartitionHead> _liveTrims = [], _savedTrims = [];
 
     /// <summary>The bucket that the records are in.</summary>
@@ -135,9 +135,9 @@ internal sealed class BucketComparison(RestoreSelection selection, BucketPropert
         // A head itself stays as it is, so that no number is used twice.
         foreach (var (key, set) in areHeads[true].Where(record => PartitionHead.Fits(record, bucket)))
         {
-            if (PartitionHead.Read(set.Siblings[0].Content) is not { Trims.IsEmpty: false } head) continue;
-            // The start of a restored head says nothing of the keys beside it.
-            lock (_lock) trims[PartitionNames.PartitionOf(key.Key, bucket.PartitionBy).ToString()] = head with { Start = null };
+            // The start counts too: a sweep may have ended between the read of a key and that of its head.
+            if (new Register(RegisterRecords.ProposalOf(set), floor: 0).Head is not { Start: null, Trims.IsEmpty: true } and var head)
+                lock (_lock) trims[PartitionNames.PartitionOf(key.Key, bucket.PartitionBy).ToString()] = head with { Pending = [] };
         }
 
         var shown = (

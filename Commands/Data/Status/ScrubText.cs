@@ -1,4 +1,5 @@
 using OrleansKv.Commands.Plans;
+using OrleansKv.Partitions;
 using OrleansKv.Scrub;
 using static System.FormattableString;
 
@@ -32,9 +33,12 @@ internal static class ScrubText
         var results = nodes.Select(static node => node.Scrub?.Last).OfType<ScrubResult>().ToList();
         if (!withResults || !results.Exists(static result => result.Lost > 0)) yield break;
         yield return "No replica has a sound copy of these keys. Write them again, delete them, or restore them from a backup:";
-        foreach (var (bucket, key) in results.SelectMany(static result => result.LostKeys).Distinct()) yield return $"  {bucket} {key}";
+        foreach (var (bucket, key) in results.SelectMany(static result => result.LostKeys).Distinct())
+            yield return $"  {bucket} {(PartitionNames.IsHead(key) ? HeadText(PartitionNames.PrefixOfHead(key)) : key)}";
         if (results.Exists(static result => result.Lost > result.LostKeys.Length)) yield return "  The next scrub may name more.";
     }
+
+    private static string HeadText(string prefix) => $"(the head of the partition {prefix}; a trim with to={prefix} writes a new one)";
 
     private static string TextOf(ScrubStatus scrub, bool withResults)
     {

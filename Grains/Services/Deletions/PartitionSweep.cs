@@ -20,41 +20,52 @@ internal sealed class PartitionSweep(Peers peers, NodeIndex index, Registers reg
 
     private readonly NamedJobs _jobs = new();
 
-    /// <summary>The checksum of each range's heads and keys, when it last had no work.</summary>
-    private readonly Dictionary<int, ulong> _finished = [];
+    /// <summary>The checksum of each range's heads and keys, when it last had no work of a kind.</summary>
+    private readonly Dictionary<(int Range, long Mark), ulong> _finished = [];
 
     /// <summary>The heads whose trims are being swept.</summary>
     private readonly Dictionary<ObjectKey, Task> _trimming = [];
 
     private DateTimeOffset Deadline => peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
 
-    public void BeginRound(CancellationToken stopping) =>
-        _ = _jobs.RunAsync(nameof(PartitionSweep), () => SweepAsync(stopping), logger.PartitionsNotSwept, stopping);
-
-    private async Task SweepAsync(CancellationToken stopping)
+    /// <summary>Two jobs, so that entries never wait for large trims.</summary>
+    public void BeginRound(CancellationToken stopping)
     {
-        bool? isRestoring = null;
+        _ = _jobs.RunAsync("entries", () => SweepAsync(PartitionHead.HasEntries, stopping), logger.PartitionsNotSwept, stopping);
+        _ = _jobs.RunAsync("trims", () => SweepAsync(PartitionHead.HasTrims, stopping), logger.PartitionsNotSwept, stopping);
+    }
+
+    private async Task SweepAsync(long mark, CancellationToken stopping)
+    {
         ForgetFinished();
         foreach (var keys in index.Current.Ranges.Where(keys => keys.Range < peers.Ring.Snapshot.KeyRanges).ToList())
         {
             if (keys.Sum(static totals => totals.Heads) == 0) continue;
             var checksum = keys.Buckets.Aggregate(0UL, static (sum, each) => each.Totals.Heads > 0 ? sum ^ each.Totals.Checksum : sum);
-            if (_finished.TryGetValue(keys.Range, out var known) && known == checksum) continue;
-            var (hasWork, heads) = await keys.ScanAsync(scan => FindHeads(scan, keys.Range));
-            if (!hasWork) _finished[keys.Range] = checksum;
+            if (_finished.TryGetValue((keys.Range, mark), out var known) && known == checksum) continue;
+            var (hasWork, heads) = await keys.ScanAsync(scan => FindHeads(scan, keys.Range, mark));
+            if (!hasWork) _finished[(keys.Range, mark)] = checksum;
             foreach (var some in heads.Chunk(HeadsAtOnce).TakeWhile(_ => !stopping.IsCancellationRequested))
             {
                 var replica = await peers.OpenOwnAsync(keys.Range);
-                var releases = new List<Task<RegisterResult>>();
+                var (releases, isRestoring) = (new List<Task<RegisterResult>>(), (bool?)null);
                 foreach (var key in some)
                 {
+                    // Waits for its turn, so that each trim gets one, however many there are. A restore may begin meanwhile.
+                    if (mark == PartitionHead.HasTrims && _trimming.Count >= TrimsAtOnce)
+                    {
+                        await Task.WhenAny(_trimming.Values);
+                        ForgetFinished();
+                        isRestoring = null;
+                    }
+
                     var read = await replica.ReadAsync(key, peers.Ring.Snapshot.VersionOf(keys.Range));
                     if (RegisterRecords.ProposalOf(read.Set) is not { } record) continue;
                     if (RegisterNotes.Read(record.Notes).RestoredFrom > 0 && (isRestoring ??= await IsRestoringAsync())) continue;
                     if (PartitionHead.Read(record.Content).Trims is not [var trim, ..])
                         releases.Add(RunAsync(key, new(RegisterAction.Release)));
-                    else if (!_trimming.ContainsKey(key))
-                        await BeginAsync(key, trim, stopping);
+                    else if (mark == PartitionHead.HasTrims && !_trimming.ContainsKey(key))
+                        _trimming[key] = FinishAsync(key, trim, stopping);
                 }
 
                 // The others would wait for the same quorum.
@@ -66,13 +77,12 @@ internal sealed class PartitionSweep(Peers peers, NodeIndex index, Registers reg
     }
 
     /// <summary>Whether any head has work, and some of those whose work is this node's. It runs outside the grain's turns.</summary>
-    private (bool HasWork, List<ObjectKey> Own) FindHeads(RangeScan scan, int range)
+    private (bool HasWork, List<ObjectKey> Own) FindHeads(RangeScan scan, int range, long mark)
     {
         var layout = peers.Ring.Snapshot.LayoutOf(range).ReadList;
         var place = layout.IndexOf(peers.Node);
         var isFirst = place >= 0 && !layout.Take(place).Any(peers.IsReachable);
-        var marked = scan.HeadsMarked(PartitionHead.HasTrims).Take(HeadsPerRound)
-            .Concat(scan.HeadsMarked(PartitionHead.HasEntries).Take(HeadsPerRound)).Select(static head => head.Key);
+        var marked = scan.HeadsMarked(mark).Take(HeadsPerRound).Select(static head => head.Key);
         if (!isFirst) return (marked.Any(), []);
         var heads = marked.ToList();
         // The source of a read-only copy sweeps for it.
@@ -91,14 +101,6 @@ internal sealed class PartitionSweep(Peers peers, NodeIndex index, Registers reg
             if (sweep.IsCompleted) _trimming.Remove(head);
     }
 
-    /// <summary>Waits for its turn, so that each trim gets one, however many there are.</summary>
-    private async Task BeginAsync(ObjectKey head, OpenTrim trim, CancellationToken stopping)
-    {
-        if (_trimming.Count == TrimsAtOnce) await Task.WhenAny(_trimming.Values);
-        ForgetFinished();
-        _trimming[head] = FinishAsync(head, trim, stopping);
-    }
-
     private async Task FinishAsync(ObjectKey head, OpenTrim trim, CancellationToken stopping)
     {
         var reason = await Fallible.TryAsync(async () => (await SweepAsync(head, trim, stopping))?.Detail, Report);
@@ -114,6 +116,8 @@ internal sealed class PartitionSweep(Peers peers, NodeIndex index, Registers reg
     {
         var (prefix, separator) = (PartitionNames.PrefixOfHead(head.Key), peers.Catalog.SeparatorOf(head.Bucket)!);
         var (bare, keys) = (prefix[..^separator.Length], KeyInterval.Of(prefix).Within(trim.From, trim.To));
+        // An entry that stayed in the head would be stored again once its tombstone is reaped.
+        if ((await RunAsync(head, new(RegisterAction.Release))).Error is { } unreleased) return unreleased;
         if (trim.From == bare && await DeleteAsync(head with { Key = bare }) is { } failure) return failure;
         while (true)
         {
