@@ -61,7 +61,8 @@ internal sealed class ClusterEndpoints(
 }
 
 /// <summary>The grains that the front door talks to: stateless ones, of any key.</summary>
-internal sealed class ClusterGrains(IGrainFactory grains, Lanes lanes)
+/// <remarks><paramref name="own"/>: in a node, the way to listings and partitions that takes no message.</remarks>
+internal sealed class ClusterGrains(IGrainFactory grains, Lanes lanes, IPartitionGrain? own = null)
 {
     private readonly ICoordinatorGrain?[] _coordinators = new ICoordinatorGrain?[lanes.KeyLimit];
 
@@ -109,7 +110,7 @@ internal sealed class ClusterGrains(IGrainFactory grains, Lanes lanes)
     {
         try
         {
-            return grains.GetGrain<TGrain>(lane);
+            return own is TGrain local ? local : grains.GetGrain<TGrain>(lane);
         }
         catch (Exception exception) when (exception is ArgumentException or InvalidOperationException)
         {

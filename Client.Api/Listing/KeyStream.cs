@@ -88,7 +88,8 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
         var bytes = page.Keys.Sum(static listed => listed.ValueBytes());
         using var room = await WaitForRoomAsync(context, bytes);
         limits.Spend(context.Features.Get<ClientBudget>(), bytes);
-        var body = new ArrayBufferWriter<byte>();
+        // Room for the values in base64, and for keys of a usual length.
+        var body = new ArrayBufferWriter<byte>(checked((int)(bytes * 4 / 3)) + (128 * (page.Keys.Length + 4)));
         using (var json = new Utf8JsonWriter(body, JsonText.Options))
         {
             json.WriteStartObject();

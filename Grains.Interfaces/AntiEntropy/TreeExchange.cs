@@ -45,7 +45,15 @@ internal interface IReplicaExchangeGrain : IGrainWithStringKey
 [GenerateSerializer, Immutable, Alias("kv.ExchangeScope")]
 internal sealed record ExchangeScope(
     [property: Id(0)] long RingVersion,
-    [property: Id(1)] int SharedBy);
+    [property: Id(1)] int SharedBy)
+{
+    /// <summary>
+    /// For a list of large leaves: the caller's sums of their parts, leaf by leaf. The replica leaves out the parts that have the same sum
+    /// there. One that does not know this field lists all keys.
+    /// </summary>
+    [Id(2)]
+    public ImmutableArray<ulong> PartSums { get; init; }
+}
 
 /// <summary>How a replica answered a step of an exchange.</summary>
 [GenerateSerializer, Alias("kv.ExchangeStatus")]
@@ -99,7 +107,12 @@ internal readonly record struct TreeHash(
 internal sealed record LeafReply(
     [property: Id(0)] ExchangeStatus Status,
     [property: Id(1)] int Leaves,
-    [property: Id(2)] ImmutableArray<KeyDigest> Keys);
+    [property: Id(2)] ImmutableArray<KeyDigest> Keys)
+{
+    /// <summary>For each listed leaf, a bit for each part that is left out. See <see cref="ExchangeScope.PartSums"/>.</summary>
+    [Id(3)]
+    public ImmutableArray<ulong> EqualParts { get; init; }
+}
 
 /// <summary>A key that a replica holds.</summary>
 /// <param name="Key">The key's hash.</param>

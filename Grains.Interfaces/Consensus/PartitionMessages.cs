@@ -28,6 +28,10 @@ internal sealed record PartitionPart([property: Id(0)] string Separator)
     [Id(6)]
     public long Wait { get; init; }
 
+    /// <summary>From the proposer to itself: the bucket is a read-only copy, whose records keep the source's revisions.</summary>
+    [Id(7)]
+    public bool IsInCopy { get; init; }
+
     public long Bytes() => Values.Sum(static value => (long)value.Value.Length);
 }
 
@@ -50,6 +54,10 @@ internal enum PageKind
 [GenerateSerializer, Immutable, Alias("kv.RowPage")]
 internal sealed record RowPage([property: Id(0)] ImmutableArray<PageRow> Rows, [property: Id(1)] string? UpTo)
 {
+    /// <summary>From an acceptor: that of all its records of the bucket. Null while one is damaged or being written.</summary>
+    [Id(2)]
+    public ulong? Checksum { get; init; }
+
     public long Bytes() => Rows.Sum(static row => (long)row.Key.Length + (row.Content?.Value.Length ?? 0));
 }
 

@@ -71,12 +71,21 @@ internal sealed class OwnCoordinators(IGrainFactory grains, IAccessCheck access,
     public async ValueTask<PlanResult> RunAsync(TransactionPlan plan, CancellationToken cancellationToken)
     {
         var next = Next();
-        if (Volatile.Read(ref _active[next]) is null) await grains.GetGrain<IRedisGrain>(next).WakeAsync();
+        if (Volatile.Read(ref _active[next]) is null) await WakeAsync(next);
         if (Volatile.Read(ref _active[next]) is not { } own)
             return new(new RequestError(KvErrorCode.Overloaded, "The node is stopping.").NotDone(), []);
         Task<PlanResult> running;
         using (ExecutionContext.SuppressFlow()) running = own.Turns.RunAsync(() => own.RunAsync(plan, cancellationToken).AsTask());
         return await running;
+    }
+
+    /// <summary>Runs a request that another grain would take, in a coordinator's turn.</summary>
+    public async ValueTask<TResult> RunInTurnAsync<TResult>(AccessNeed need, object request, Func<Task<TResult>> call)
+    {
+        var next = Next();
+        if (Volatile.Read(ref _active[next]) is null) await WakeAsync(next);
+        var own = Volatile.Read(ref _active[next]) ?? throw new SiloUnavailableException("The node is stopping.");
+        return await RunInTurnAsync(own, need, request, call);
     }
 
     /// <summary>Calls the next one in a shared turn; by a message where it is not active yet, which that changes.</summary>
@@ -85,16 +94,28 @@ internal sealed class OwnCoordinators(IGrainFactory grains, IAccessCheck access,
         CancellationToken cancellationToken)
     {
         var key = Next();
-        if (Volatile.Read(ref _active[key]) is not { } own)
-            return call(At(key), request, cancellationToken);
+        return Volatile.Read(ref _active[key]) is { } own
+            ? new(RunInTurnAsync(own, need, request, () => call(own, request, cancellationToken).AsTask()))
+            : call(At(key), request, cancellationToken);
+    }
+
+    private Task<TResult> RunInTurnAsync<TResult>(CoordinatorGrain own, AccessNeed need, object? request, Func<Task<TResult>> call)
+    {
         // Each await costs more with the caller's async locals. The coordinator needs only the request context, which mostly is empty.
         using var flow = RequestContext.Keys.Any() ? default : ExecutionContext.SuppressFlow();
-        return new(own.Turns.RunAsync(() =>
+        return own.Turns.RunAsync(() =>
         {
             // What a caller's trace has to say comes in the request context, as with a message.
             if (Activity.Current is not null) Activity.Current = null;
-            return access.RunAsync(need, request, () => call(own, request, cancellationToken).AsTask());
-        }));
+            return access.RunAsync(need, request, call);
+        });
+    }
+
+    /// <summary>The call is the node's own, so it goes without the caller's access key.</summary>
+    private async Task WakeAsync(int key)
+    {
+        RequestContext.Clear();
+        await grains.GetGrain<IRedisGrain>(key).WakeAsync();
     }
 
     private int Next() => (int)(Interlocked.Increment(ref _turn) % (uint)_active.Length);

@@ -189,7 +189,8 @@ public static class KvSiloBuilderExtensions
             provider, options.AntiEntropy.MaxBatchKeys, options.AntiEntropy.MaxSlowdown, options.AntiEntropy.CallTimeout));
         services.AddMeasured(TransferMetrics.Nodes);
         services.AddSingleton<DeletionTable>().AddSingleton<DeletionJournal>().AddSingleton<StoreSweep>().AddSingleton<DeletionRequests>();
-        services.AddSingleton<PartitionSweep>().AddSingleton<PartitionListing>().AddSingleton<PartitionReaders>();
+        services.AddSingleton<PartitionSweep>().AddSingleton<PartitionListing>().AddSingleton<PartitionRequests>();
+        services.AddSingleton<KeyListing>().AddSingleton<IPartitionGrain, OwnPartitions>();
         services.AddSingleton<TransactionRecovery>().LogSparingly<TransactionSweep>().AddMeasured(SweepMetrics.Nodes);
         services.AddLifecycle<NodeReminders>().AddLifecycle<Handshakes>();
         services.AddSingleton<ActiveNodes>().AddSingleton(new AdvertisedUrl(options.AdvertisedUrl));

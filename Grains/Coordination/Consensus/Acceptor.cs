@@ -46,14 +46,14 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
     /// <summary>Counts the pages that reaping has compared with this replica. A key is reaped after two.</summary>
     public long Confirmations { get; set; }
 
-    /// <summary>Counts the records that repair has begun to copy here.</summary>
-    public long Copies { get; private set; }
-
     public NodeMemory Memory => node.Memory;
 
     public bool IsDiskFull => node.Disk != DiskLevel.Normal;
 
     public long FloorOf(string bucket) => StateOf(bucket).Floor.Ballot;
+
+    /// <summary>Counts the records of other terms than the promised one that repair has begun to copy here.</summary>
+    public long CopiesOf(string bucket) => StateOf(bucket).Copies;
 
     /// <summary>Completes when the votes that have begun are stored, or have failed.</summary>
     public Task FlushAsync() => Task.WhenAll(_writes.FindAll(static write => !write.IsCompleted));
@@ -148,8 +148,11 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
     /// <summary>A copy of the promise counts too. The promise may have been lost, and the records from before it be copies.</summary>
     public void OnCopying(ObjectKey key, VersionSet set)
     {
-        Copies++;
-        if (set.IsRegister()) StateOf(key.Bucket).NoteCopies(RegisterRecords.BallotOf(set));
+        if (!set.IsRegister()) return;
+        var (state, ballot) = (StateOf(key.Bucket), RegisterRecords.BallotOf(set));
+        state.NoteCopies(ballot);
+        // Under load, repair also brings accepts that are only on their way. Their proposer knows them.
+        if (CasPaxos.TermOf(ballot) != state.Promise.Ballot) state.Copies++;
     }
 
     private async ValueTask<ConsensusReply> LearnAsync(ConsensusRequest request, AcceptorState state) =>
@@ -214,18 +217,15 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
             : ConsensusReply.Ok with { Keys = page };
     }
 
-    /// <summary>
-    /// The answer's number is the checksum of all the bucket's records here. It counts only if the revision is 1. Records up to the reply's
-    /// ballot may be copies (invariant 7).
-    /// </summary>
+    /// <summary>Records up to the reply's ballot may be copies (invariant 7).</summary>
     private async ValueTask<ConsensusReply> PageAsync(string bucket, PartitionPart wanted)
     {
         var index = await keys.GetKeysAsync();
         index.Index.ThrowIfDamaged();
         var (totals, isIdle) = (index.TotalsOf(bucket), Replica.InFlight.Count == 0);
         var page = await index.ScanAsync(scan => PageOf(scan.Within(bucket, wanted.Keys!), wanted.Limit));
-        var answer = new RegisterAnswer(AnswerKind.Done, isIdle && totals.Damaged == 0 ? 1 : 0, (long)totals.Checksum) { Page = page };
-        return new ConsensusReply(ConsensusStatus.Ok, StateOf(bucket).CopiesUpTo) { Answer = answer };
+        if (isIdle && totals.Damaged == 0) page = page with { Checksum = totals.Checksum };
+        return new ConsensusReply(ConsensusStatus.Ok, StateOf(bucket).CopiesUpTo) { Answer = new(AnswerKind.Done) { Page = page } };
 
         static RowPage PageOf(IEnumerable<IndexedKey> ordered, int limit)
         {
@@ -287,6 +287,8 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         private long _copiedUpTo;
 
         public bool IsLoaded { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+        public long Copies { get; set; }
 
         public void NoteCopies(long upTo) => Volatile.Write(ref _copiedUpTo, Math.Max(_copiedUpTo, upTo));
 

@@ -91,7 +91,7 @@ internal sealed class PageRead(RangeConsensus range, Term term, PartitionState p
     /// <summary>Finds the present states of the next keys. Returns the last key that they cover; null for the interval's end.</summary>
     private async Task<(ConsensusStatus, string?)> FindStatesAsync(KeyInterval keys, int names, int wanted)
     {
-        var copies = range.Acceptor.Copies;
+        var copies = term.Copies;
         (var status, var pages, _unsureUpTo) =
             await term.ListAsync(partition.HeadKey, new(_wanted.Separator) { Keys = keys, Limit = names });
         if (status != ConsensusStatus.Ok) return (status, null);
@@ -126,7 +126,7 @@ internal sealed class PageRead(RangeConsensus range, Term term, PartitionState p
         }
 
         var record = await range.Acceptor.Replica.ReadRegisterAsync(key);
-        isOnQuorum &= record is not null && RegisterRecords.BallotOf(record) > _unsureUpTo && (copies == range.Acceptor.Copies
+        isOnQuorum &= record is not null && RegisterRecords.BallotOf(record) > _unsureUpTo && (copies == term.Copies
             || RecordCodec.DigestOf(range.Acceptor.Replica.Id.Range, key, record) == listed.Copy.Digest);
         if (!isOnQuorum && !term.Owns(RegisterRecords.ProposalOf(record)))
         {
@@ -181,7 +181,7 @@ internal sealed class PageRead(RangeConsensus range, Term term, PartitionState p
         if (register.Notes.Intent is { Staged: not null, Owner: var writer }) register.Settle(new(writer, _watch.Commits[writer]));
         if (!_watch.Head.Pending.IsEmpty && _watch.Head.FindPending(PartitionNames.NumberOf(key, partition.Prefix)) is { } entry)
         {
-            register.Apply(entry.Store(isCopy: false), paged: null, revision: 0, now: 0);
+            register.Apply(entry.Store(), paged: null, revision: 0, now: 0);
             isLost = false;
         }
 

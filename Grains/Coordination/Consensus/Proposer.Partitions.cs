@@ -72,7 +72,7 @@ internal sealed partial class Proposer
     /// <summary>Returns <see cref="NotAdmitted"/> if the operation is to be tried again, and otherwise why it has failed.</summary>
     private async Task<ConsensusReply> RemoveAsync(Obstacle obstacle, Term term, PartitionState partition, ConsensusRequest request)
     {
-        var (key, isCopy) = (request.Key.Key, IsCopy(request));
+        var key = request.Key.Key;
         var status = obstacle switch
         {
             Obstacle.HeadRound => await partition.HeadRound,
@@ -80,12 +80,8 @@ internal sealed partial class Proposer
             Obstacle.UnknownEntries when partition.Searching is { IsCompleted: false } searching => await searching,
             Obstacle.UnknownEntries => await (partition.Searching = FindHighestAsync(term, partition, request)),
             Obstacle.UnstoredEntries => await StoreEntriesAsync(request, upTo: long.MaxValue),
-            Obstacle.PendingEntry => await ChangeHeadAsync(new(RegisterAction.Release) { Amount = isCopy ? 1 : 0 }),
-            _ => await ChangeHeadAsync(new(RegisterAction.Reopen)
-            {
-                Partition = new(term.Partitions!.Separator) { Keys = new(key, key) },
-                Amount = isCopy ? 1 : 0,
-            }),
+            Obstacle.PendingEntry => await ChangeHeadAsync(new(RegisterAction.Release)),
+            _ => await ChangeHeadAsync(new(RegisterAction.Reopen) { Partition = new(term.Partitions!.Separator) { Keys = new(key, key) } }),
         };
         return status == ConsensusStatus.Ok ? NotAdmitted : new(status) { Now = _time.GetUtcNow().ToUnixTimeMilliseconds() };
 
@@ -136,10 +132,10 @@ internal sealed partial class Proposer
 
     private async Task<ConsensusStatus> StoreAllAsync(PartitionState partition, ConsensusRequest request)
     {
-        var (entries, isCopy) = (partition.Chosen!.Release(partition.StoredUpTo).Pending, IsCopy(request));
+        var entries = partition.Chosen!.Release(partition.StoredUpTo).Pending;
         var statuses = await Task.WhenAll(entries.Select(async entry =>
         {
-            var store = Beside(request, PartitionNames.EntryOf(partition.Prefix, entry.Number), entry.Store(isCopy));
+            var store = Beside(request, PartitionNames.EntryOf(partition.Prefix, entry.Number), entry.Store());
             var reply = await EnqueueAsync(store);
             if (reply.Answer?.Holder is null) return reply.Status;
             // A transaction locked the key while it was missing. A coordinator knows how to end that.
@@ -158,19 +154,22 @@ internal sealed partial class Proposer
 
     private long DropTimeOf(string bucket) => range.Peers.Deletions.CutoffOf(new(bucket, PartitionNames.HeadMark));
 
-    private bool IsCopy(ConsensusRequest request) => range.Peers.Replication.CopyOf(request.Key.Bucket)?.LinkId is not null;
-
     /// <summary>The proposer's own operation on another key of the partition. Others may wait for it, so it has its own deadline.</summary>
-    private ConsensusRequest Beside(ConsensusRequest request, string key, RegisterOperation operation) => request with
+    private ConsensusRequest Beside(ConsensusRequest request, string key, RegisterOperation operation)
     {
-        Key = request.Key with { Key = key },
-        CopyVersion = range.Peers.Replication.CopyOf(request.Key.Bucket)?.Version,
-        Operation = operation with
+        var copy = range.Peers.Replication.CopyOf(request.Key.Bucket);
+        var part = operation.Partition ?? new(request.Operation!.Partition!.Separator);
+        return request with
         {
-            Partition = operation.Partition ?? new(request.Operation!.Partition!.Separator),
-            Deadline = (_time.GetUtcNow() + range.Peers.Options.RequestTimeout).ToUnixTimeMilliseconds(),
-        },
-    };
+            Key = request.Key with { Key = key },
+            CopyVersion = copy?.Version,
+            Operation = operation with
+            {
+                Partition = copy?.LinkId is null ? part : part with { IsInCopy = true },
+                Deadline = (_time.GetUtcNow() + range.Peers.Options.RequestTimeout).ToUnixTimeMilliseconds(),
+            },
+        };
+    }
 
     /// <summary>Takes the operations that meet an obstacle by now out of the batch, and tells the register what the head says.</summary>
     private PartitionState Admit(TermPartitions partitions, ObjectKey key, Register register, List<Waiting> batch)

@@ -66,6 +66,9 @@ internal sealed class Term
     /// <summary>The highest ballot of another proposer that this term has met; 0 for none.</summary>
     public long Rival { get; private set; }
 
+    /// <inheritdoc cref="Acceptor.CopiesOf"/>
+    public long Copies => _range.Acceptor.CopiesOf(_prepare.Key.Bucket);
+
     /// <summary>With a late acceptor, a read has the state accepted again, which costs less than to wait for all answers.</summary>
     private bool HasLateAcceptor => _quorums.Nodes.Skip(1).Any(node => _peers.StandingOf(node).IsLate());
 
@@ -95,6 +98,9 @@ internal sealed class Term
         var status = own == ConsensusStatus.Ok ? await Begin(_prepare).Task : own;
         if (status == ConsensusStatus.Ok) IsWon = true;
         else IsOver = true;
+        // An empty page compares the replicas while nothing is written. On a busy range that moment may never come again.
+        if (IsWon && Partitions is { Separator: var separator })
+            await ListAsync(_prepare.Key, new(separator) { Keys = new("", ""), Limit = 1 });
         return own == ConsensusStatus.Silent ? ConsensusStatus.NoQuorum : status;
     }
 
@@ -117,14 +123,14 @@ internal sealed class Term
     public async Task<(ConsensusStatus Status, List<RowPage> Pages, long UnsureUpTo)> ListAsync(ObjectKey head, PartitionPart wanted)
     {
         var request = Step(ConsensusStep.Page, head) with { Operation = new(RegisterAction.Page) { Partition = wanted } };
-        var copies = _range.Acceptor.Copies;
+        var copies = Copies;
         if (_completeAtCopies == copies)
         {
             var (confirming, own) = (ConfirmAsync(head), await AskAsync(0, request));
             var status = own.Status == ConsensusStatus.Ok ? await confirming : ConsensusStatus.NoQuorum;
             if (status != ConsensusStatus.Ok) return (status, [], 0);
-            if (copies == _range.Acceptor.Copies) return (status, [own.Answer!.Page!], 0);
-            copies = _range.Acceptor.Copies;
+            if (copies == Copies) return (status, [own.Answer!.Page!], 0);
+            copies = Copies;
         }
 
         var round = Begin(request);
@@ -132,11 +138,10 @@ internal sealed class Term
         // A copy from repair is no vote. Only the other acceptors can tell that no half-accepted write would replace it.
         if (!_moves && round.HighestCopy > 0 && !HasLateAcceptor)
             await Waits.EndsWithinAsync(round.AllReplied, _peers.Options.ReplicaTimeout / 8, _peers.Time);
-        var answers = round.Answers!.OfType<RegisterAnswer>().ToList();
+        var pages = round.Pages!.OfType<RowPage>().ToList();
         var unsureUpTo = _moves ? long.MaxValue : IsEverywhere(round.Yes) ? 0 : round.HighestCopy;
-        if (unsureUpTo == 0 && answers.TrueForAll(each => each.Revision == 1 && each.Number == answers[0].Number))
-            _completeAtCopies = copies;
-        return (ConsensusStatus.Ok, answers.ConvertAll(static each => each.Page!), unsureUpTo);
+        if (unsureUpTo == 0 && pages[0].Checksum is { } sum && pages.TrueForAll(page => page.Checksum == sum)) _completeAtCopies = copies;
+        return (ConsensusStatus.Ok, pages, unsureUpTo);
     }
 
     /// <summary>Completes phase 1 for a key. It compares ballots, never hashes.</summary>
@@ -246,7 +251,7 @@ internal sealed class Term
         public Proposal? Highest { get; private set; }
 
         /// <summary>For a page, by acceptor.</summary>
-        public RegisterAnswer?[]? Answers { get; } = request.Step == ConsensusStep.Page ? new RegisterAnswer?[quorums.Nodes.Length] : null;
+        public RowPage?[]? Pages { get; } = request.Step == ConsensusStep.Page ? new RowPage?[quorums.Nodes.Length] : null;
 
         /// <summary>For a page: up to this ballot, the records of some acceptor may be copies.</summary>
         public long HighestCopy { get; private set; }
@@ -267,7 +272,7 @@ internal sealed class Term
             if (reply.Status == ConsensusStatus.Ok)
             {
                 Yes |= 1 << acceptor;
-                if (Answers is not null) (Answers[acceptor], HighestCopy) = (reply.Answer, Math.Max(HighestCopy, reply.Ballot));
+                if (Pages is not null) (Pages[acceptor], HighestCopy) = (reply.Answer?.Page, Math.Max(HighestCopy, reply.Ballot));
                 if (reply.Ballot == request.Known) Same |= 1 << acceptor;
                 IsMissingSomewhere |= reply.Ballot == 0;
                 Highest = CasPaxos.Highest(Highest, reply.Accepted);

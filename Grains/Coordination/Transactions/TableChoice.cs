@@ -13,12 +13,12 @@ internal sealed class TableChoice(Peers peers, ConsensusCalls links)
     /// <summary>The lowest number whose key falls into the range. So tables need no placement of their own.</summary>
     public int In(int n, int range) => _tables.GetOrAdd(
         (n, range),
-        static (place, self) =>
-            Enumerable.Range(0, int.MaxValue).First(table => self.RangeOf(TransactionTable.KeyOf(place.N, table)) == place.Range),
-        this);
+        static (place, ring) =>
+            Enumerable.Range(0, int.MaxValue).First(table => ring.RangeOf(TransactionTable.KeyOf(place.N, table)) == place.Range),
+        peers);
 
     /// <summary>The table on the replicas of a key, which the transaction needs anyway.</summary>
-    public int Beside(int n, ObjectKey key) => In(n, RangeOf(key));
+    public int Beside(int n, ObjectKey key) => In(n, peers.RangeOf(key));
 
     /// <summary>The first table that this node proposes for. All its transactions then share rounds, and save messages.</summary>
     public int? Own(int n)
@@ -34,6 +34,4 @@ internal sealed class TableChoice(Peers peers, ConsensusCalls links)
 
         return null;
     }
-
-    private int RangeOf(ObjectKey key) => peers.RangeOf(key);
 }

@@ -3,11 +3,9 @@ namespace OrleansKv.Primitives.Consensus;
 /// <summary>An appended value that may not be stored under its own key yet. The time is in Unix milliseconds.</summary>
 internal sealed record PendingEntry(long Number, long Revision, long Written, ValueContent Content)
 {
-    /// <summary>Stores it. In a read-only copy, the source's later changes of the key must replace it.</summary>
-    public RegisterOperation Store(bool isCopy) => new(RegisterAction.StoreEntry)
+    public RegisterOperation Store() => new(RegisterAction.StoreEntry)
     {
         Restored = new Proposal(Revision, new(Written << HybridTimestamp.LogicalBits), Content, RegisterRecords.Nothing),
-        Amount = isCopy ? 1 : 0,
     };
 }
 

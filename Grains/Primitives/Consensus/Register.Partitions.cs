@@ -53,7 +53,7 @@ internal sealed partial class Register
         after = after.Release(context.StoredUpTo);
         if (ReferenceEquals(after, before)) return Done;
         // A read-only copy keeps the revision and the time by which it compares its head with the source's.
-        if (operation is { Action: RegisterAction.Reopen or RegisterAction.Release, Amount: 1 })
+        if (part.IsInCopy)
             (_content, Changes) = (HeadToWrite, Changes + 1);
         else
             Set(HeadToWrite, revision, now);
@@ -83,6 +83,7 @@ internal sealed partial class Register
     {
         if (Notes.Revision >= entry.Ballot || entry.Written.UnixMilliseconds <= cutoff) return Done;
         Set(entry.Content, entry.Ballot, entry.Written.UnixMilliseconds);
+        // The source's later changes of the key must replace it.
         if (isCopy) Notes.RestoredFrom = entry.Ballot;
         return Done;
     }

@@ -149,7 +149,7 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
             RegisterAction.Increment => Increment(operation.Amount, expiry is null ? null : _content.ExpiresAt ?? expiry, revision, now),
             RegisterAction.Restore => Restore(operation.Restored!),
             RegisterAction.Copy => Copy(operation.Restored!, operation.CopySince, replaces: operation.Amount, now),
-            RegisterAction.StoreEntry => StoreEntry(operation.Restored!, isCopy: operation.Amount == 1),
+            RegisterAction.StoreEntry => StoreEntry(operation.Restored!, isCopy: operation.Partition?.IsInCopy == true),
             RegisterAction.Decide => ChangeTable(operation.Table!, revision, now),
             RegisterAction.Settle => Done,
             RegisterAction.FindIntent => Notes.Intent?.Owner.Number == operation.Amount ? Done : Missing,

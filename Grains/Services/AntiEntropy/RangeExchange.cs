@@ -12,7 +12,6 @@
 
 using OrleansKv.Services.Indexes;
 using OrleansKv.Services.Transfer;
-using OrleansKv.Storage.Index;
 
 namespace OrleansKv.Services.AntiEntropy;
 
@@ -91,11 +90,12 @@ internal sealed class RangeExchange(
         var mine = await WaitAsync(own.Replica.ListLeavesAsync(scope, leaves, options.MaxListedKeys));
         Check(mine.Status);
         leaves = leaves[..mine.Leaves];
-        var call = peer.Replica.ListLeavesAsync(scope, leaves, options.MaxListedKeys);
-        var theirs = await AskAsync(ExchangeSize.Of(leaves.Length, sizeof(int)), call, static reply => ExchangeSize.Of(reply.Keys.Length));
+        var sums = new LeafParts(leaves).SumsIfLarge(mine.Keys);
+        var call = peer.Replica.ListLeavesAsync(scope with { PartSums = sums }, leaves, options.MaxListedKeys);
+        var asked = ExchangeSize.Of(leaves.Length, sizeof(int)) + (sums.AsSpan().Length * sizeof(ulong));
+        var theirs = await AskAsync(asked, call, static reply => ExchangeSize.Of(reply.Keys.Length + reply.EqualParts.AsSpan().Length));
         Check(theirs.Status);
-        var isListed = leaves[..theirs.Leaves].ToHashSet();
-        var ownKeys = mine.Keys.Where(key => isListed.Contains(RangeKeys.LeafOf(key.Key))).ToHashSet();
+        var ownKeys = new LeafParts(leaves[..theirs.Leaves]).Differing(mine.Keys, theirs.EqualParts).ToHashSet();
         ImmutableArray<ulong> wanted =
             pushesOnly ? [] : [.. theirs.Keys.Where(key => !ownKeys.Contains(key)).Select(static key => key.Key)];
         ownKeys.ExceptWith(theirs.Keys);

@@ -24,9 +24,16 @@ internal sealed class ReplicaExchange(
         try
         {
             var shared = keys!.Buckets.Select(static each => each.Name).Where(name => check.ReplicasOf(name) >= scope.SharedBy).ToHashSet();
-            var (listed, page) = await keys.ScanAsync(scan => scan.ListLeaves(shared, leaves, maxKeys));
+            var reply = await keys.ScanAsync(scan =>
+            {
+                var (listed, page) = scan.ListLeaves(shared, leaves, maxKeys);
+                if (scope.PartSums.IsDefaultOrEmpty) return new LeafReply(status, listed, page);
+                var parts = new LeafParts(leaves[..listed]);
+                var equal = parts.FindEqual(page, scope.PartSums);
+                return new LeafReply(status, listed, [.. parts.Differing(page, equal)]) { EqualParts = equal };
+            });
             // By a newer ring, a hand-over may have dropped keys before the scan came to them.
-            return check.IsCurrent(scope.RingVersion) ? new LeafReply(status, listed, page) : new(ExchangeStatus.StaleRing, 0, []);
+            return check.IsCurrent(scope.RingVersion) ? reply : new(ExchangeStatus.StaleRing, 0, []);
         }
         catch (IOException exception)
         {

@@ -31,6 +31,7 @@ internal sealed class PartitionSweep(Peers peers, NodeIndex index, Registers reg
     /// <summary>Two jobs, so that entries never wait for large trims.</summary>
     public void BeginRound(CancellationToken stopping)
     {
+        if (!index.Current.HasHeads) return;
         _ = _jobs.RunAsync("entries", () => SweepAsync(PartitionHead.HasEntries, stopping), logger.PartitionsNotSwept, stopping);
         _ = _jobs.RunAsync("trims", () => SweepAsync(PartitionHead.HasTrims, stopping), logger.PartitionsNotSwept, stopping);
     }
@@ -38,9 +39,8 @@ internal sealed class PartitionSweep(Peers peers, NodeIndex index, Registers reg
     private async Task SweepAsync(long mark, CancellationToken stopping)
     {
         ForgetFinished();
-        foreach (var keys in index.Current.Ranges.Where(keys => keys.Range < peers.Ring.Snapshot.KeyRanges).ToList())
+        foreach (var keys in index.Current.Ranges.Where(keys => keys.Heads > 0 && keys.Range < peers.Ring.Snapshot.KeyRanges).ToList())
         {
-            if (keys.Sum(static totals => totals.Heads) == 0) continue;
             var checksum = keys.Buckets.Aggregate(0UL, static (sum, each) => each.Totals.Heads > 0 ? sum ^ each.Totals.Checksum : sum);
             if (_finished.TryGetValue((keys.Range, mark), out var known) && known == checksum) continue;
             var (hasWork, heads) = await keys.ScanAsync(scan => FindHeads(scan, keys.Range, mark));

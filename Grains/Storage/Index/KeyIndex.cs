@@ -77,6 +77,9 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
 
     public IEnumerable<RangeKeys> Ranges => _ranges.Values.OrderBy(static range => range.Range);
 
+    /// <summary>Whether any partition has a head here.</summary>
+    public bool HasHeads => _ranges.Any(static range => range.Value.Heads > 0);
+
     public RangeKeys this[int range] => _ranges.GetOrAdd(range, static (number, index) => new RangeKeys(index, number), this);
 
     /// <summary>Runs work that may block. Any I/O error that is not transient marks the index as damaged.</summary>

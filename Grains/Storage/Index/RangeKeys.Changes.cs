@@ -61,6 +61,7 @@ internal sealed partial class RangeKeys
         BucketOf(bucket).Totals = totals;
         _count += totals.Keys + totals.Damaged;
         _intents += totals.Intents;
+        _heads += totals.Heads;
     }
 
     public void SaveTotals()
@@ -82,7 +83,9 @@ internal sealed partial class RangeKeys
     {
         if (entry is not { } key) return 0;
         var term = key.Place.IsDamaged ? 0 : BucketTotals.TermOf(hash, key.State.Digest);
+        var heads = bucket.Totals.Heads;
         bucket.Totals = bucket.Totals.With(key, term, sign);
+        _heads += bucket.Totals.Heads - heads;
         _count += sign;
         if (key.State.Is(KeyTraits.Intent) && !key.Place.IsDamaged) _intents += sign;
         index.Usage.Count(key.Place, sign);

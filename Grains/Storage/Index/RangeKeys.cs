@@ -20,6 +20,7 @@ internal sealed partial class RangeKeys(KeyIndex index, int range)
     private Bucket? _lastBucket;
     private long _count;
     private long _intents;
+    private long _heads;
 
     public KeyIndex Index => index;
 
@@ -30,6 +31,9 @@ internal sealed partial class RangeKeys(KeyIndex index, int range)
 
     /// <summary>The keys that a transaction holds.</summary>
     public long Intents => Volatile.Read(ref _intents);
+
+    /// <inheritdoc cref="BucketTotals.Heads"/>
+    public long Heads => Volatile.Read(ref _heads);
 
     /// <summary>The buckets that have keys here, if only damaged ones.</summary>
     public List<(string Name, BucketTotals Totals)> Buckets

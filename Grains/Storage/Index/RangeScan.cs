@@ -67,21 +67,30 @@ internal sealed class RangeScan(RangeKeys keys)
 
     /// <summary>
     /// Keys of a partition, with damaged ones. The rows by name have nearly all of them in the right order. The few that they may not
-    /// have further rows, which are merged in.
+    /// have further rows. Those are merged in from the first such key on: all keys before it come first in either order.
     /// </summary>
     public IEnumerable<IndexedKey> Within(string bucket, KeyInterval interval)
     {
         if (!keys.Holds(bucket)) yield break;
-        var order = interval.Order();
         using var named = States(() => Seek(name => RowWriter.Key(RowKind.Name, keys.Range).Name(name)), RowWriter.TableBytes)
             .GetEnumerator();
+        var (hasNamed, hasOrdinalBounds) = (named.MoveNext(), Utf8Order.IsOrdinal(interval.From) && Utf8Order.IsOrdinal(interval.To));
+        string? last = null;
+        for (; hasOrdinalBounds && hasNamed && Utf8Order.IsOrdinal(named.Current.Key.Key); hasNamed = named.MoveNext())
+        {
+            last = named.Current.Key.Key;
+            yield return named.Current;
+        }
+
+        if (hasOrdinalBounds && !hasNamed) yield break;
+        interval = interval.After(last);
         using var others = Seek(name => RowWriter.Key(RowKind.Utf8Name, keys.Range).Utf8Name(name));
-        var (hasNamed, other) = (named.MoveNext(), NextOther());
+        var (order, other) = (interval.Order(), NextOther());
         while (hasNamed || other is not null)
         {
             if (other is { } next && (!hasNamed || order.Compare(next.Key.Key, named.Current.Key.Key) <= 0))
             {
-                if (!PartitionNames.IsHead(next.Key.Key)) yield return next;
+                yield return next;
                 other = NextOther();
                 continue;
             }

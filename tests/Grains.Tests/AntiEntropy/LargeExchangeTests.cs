@@ -1,5 +1,8 @@
+using OrleansKv.Primitives;
 using OrleansKv.Primitives.Versioning;
+using OrleansKv.Replicas;
 using OrleansKv.Services.AntiEntropy;
+using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
 
@@ -64,6 +67,27 @@ public sealed class LargeExchangeTests
             return Task.CompletedTask;
         };
         Assert.Equal(fails, await Record.ExceptionAsync(() => _target.ExchangeAsync(_source)) is ExchangeFailedException);
+    }
+
+    [Theory]
+    [InlineData(300, 2_048)]
+    [InlineData(3_000, 2_048)]
+    [InlineData(3_000, 100_000)]
+    public async Task A_few_differences_in_large_leaves_are_repaired_without_listing_the_other_keys(int keysPerLeaf, int maxListed)
+    {
+        var keys = Enumerable.Range(0, int.MaxValue).Select(static i => new ObjectKey("b", $"{i}"))
+            .Where(static key => RangeKeys.LeafOf(KeyHash.Of(key)) is 0 or 7).Take(2 * keysPerLeaf).ToList();
+        foreach (var key in keys[2..]) await _target.StoreAsync(key, await _source.PutAsync(key, "v"));
+        await _source.PutAsync(keys[0], "only here");
+        await _target.PutAsync(keys[1], "only there");
+        await _source.PutAsync(keys[2], "newer here");
+        await _target.PutAsync(keys[3], "newer there");
+
+        var result = await _source.ExchangeAsync(_target, new() { MaxListedKeys = maxListed });
+
+        Assert.Equal(await _source.ContentsAsync(), await _target.ContentsAsync());
+        Assert.Equal((2 * keysPerLeaf, 4), ((await _target.ContentsAsync()).Count, result.Differing));
+        Assert.InRange(result.Bytes, 1, 4_000 + (2 * keysPerLeaf));
     }
 
     [Fact]

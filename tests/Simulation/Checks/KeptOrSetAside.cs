@@ -2,6 +2,7 @@ using System.Text;
 using OrleansKv.Simulation.Catalog;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Histories;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Checks;
 
@@ -21,13 +22,13 @@ internal sealed class KeptOrSetAside : ICheck
             var (isKept, isAside) = (values.Contains(write.Value) || revision > write.Revision, aside.Contains(write.Value));
             var isStray = write.Revision is null
                 && seen.FinalBuckets[write.Key.Bucket] is { Consistency: Consistency.Linearizable } or { Type: not null };
-            var mayBeMisplaced = write.Revision is null && seen.FinalBuckets[write.Key.Bucket].PartitionBy is { } separator
-                && write.Key.Key.Contains(separator, StringComparison.Ordinal);
+            var range = KeySpace.RangeOf(write.Key, seen.FinalBuckets[write.Key.Bucket].PartitionBy, history.Plan.Ring.KeyRanges);
             var problem = (isKept, isAside) switch
             {
                 (true, true) => "is both in its bucket and set aside",
                 (true, _) when isStray => "has entered a bucket of another kind",
-                (_, true) when !isStray && !mayBeMisplaced => "is set aside, but belongs in its bucket",
+                (_, true) when !isStray && CopiesOf(write).All(copy => copy.Range == range) =>
+                    "is set aside, but belongs in its bucket",
                 (_, true) when write.Mode != WriteMode.One && !MayHaveMissed(write) => "had a quorum, but is set aside",
                 (false, false) when write is not { Mode: WriteMode.One, Revision: null }
                     || !WasOn(write, node => node == history.DeadNode || history.LostItsDisk(node)) => "is lost",

@@ -1,6 +1,5 @@
 using OrleansKv.Simulation.Deletions;
 using OrleansKv.Simulation.Histories;
-using OrleansKv.Simulation.Partitions;
 using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Checks;
@@ -18,17 +17,11 @@ internal sealed class OneDotOneValue : ICheck
     private static List<(TimeSpan At, string Detail)> MintedTwice(History history, out Dictionary<(ObjectKey Key, Dot Dot), MintedVersion> minted)
     {
         var breaches = new List<(TimeSpan, string)>();
-        var ranges = new Dictionary<ObjectKey, int>();
         var byRange = new Dictionary<(int Range, Dot Dot), MintedVersion>();
         minted = [];
         foreach (var version in history.Minted)
         {
-            var separator = version.Key.Bucket == PartitionHistory.Strong ? PartitionHistory.Separator : null;
-            // Its range depends on whether its minter knew of the separator. So its dots are compared only with those of its own.
-            if (history.Catalog.Changes.Any(call => call.Bucket == version.Key.Bucket && call.Properties.PartitionBy is not null))
-                ranges.TryAdd(version.Key, -1 - ranges.Count);
-            if (!ranges.TryGetValue(version.Key, out var range))
-                ranges.Add(version.Key, range = KeySpace.RangeOf(version.Key, separator, history.Plan.Ring.KeyRanges));
+            var range = version.Range ?? KeySpace.RangeOf(version.Key, separator: null, history.Plan.Ring.KeyRanges);
             minted.TryAdd((version.Key, version.Dot), version);
             if (byRange.TryAdd((range, version.Dot), version)) continue;
             var first = byRange[(range, version.Dot)];

@@ -12,6 +12,9 @@ internal sealed record MintedVersion(TimeSpan At, string Node, ObjectKey Key, Ve
 {
     public Dot Dot => Version.Dot;
 
+    /// <summary>The replica's key range; null stands for that of the key in a bucket without partitions.</summary>
+    public int? Range { get; init; }
+
     /// <summary>The operation on a value of a data type that it was made for, or null.</summary>
     public DataRecord? Data { get; init; }
 

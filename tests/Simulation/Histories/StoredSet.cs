@@ -18,6 +18,9 @@ internal sealed class StoredSet(TimeSpan at, string node, int life, ObjectKey ke
 
     public VersionSet Set => set;
 
+    /// <summary>The replica's key range.</summary>
+    public int Range { get; init; }
+
     /// <summary>True if the node removed what it had only from an old copy of its store. That says nothing of the key's end.</summary>
     public bool IsOfOldCopy { get; init; }
 

@@ -1,6 +1,7 @@
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.World;
 using OrleansKv.Tool.Drill.Linearizability;
+using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Simulation.Linearizable;
 
@@ -44,7 +45,8 @@ internal sealed class RegisterWorkload(SimulatedWorld world)
     }
 
     /// <summary>After the faults every key must be readable.</summary>
-    public Task ReadAllAsync() => ForKeysOfAsync(world.History.Registers, new KeyCall(CallKind.Read));
+    public Task ReadAllAsync() =>
+        ForKeysOfAsync(world.History.Registers.Where(call => !MayLackWitnesses(call)), new KeyCall(CallKind.Read));
 
     /// <summary>The last revisions must be the highest, also of keys that were reaped meanwhile.</summary>
     public async Task WriteAllAsync()
@@ -54,6 +56,21 @@ internal sealed class RegisterWorkload(SimulatedWorld world)
         // A bucket whose creation failed must take plain writes again. Their deadlines need clocks that roughly agree.
         foreach (var node in world.Plan.HasOwnClocks ? world.Nodes : []) node.Clock.Correct();
         await ForKeysOfAsync(world.History.Registers.Except(world.History.LinearizableCalls()), put);
+    }
+
+    /// <summary>
+    /// A plain key that nobody has written is promised no answer while one of its homes is dead, and another has lost records and waits
+    /// for that one to be refilled. See "A node that may have forgotten" in docs/reference/failure-cases.md.
+    /// </summary>
+    private bool MayLackWitnesses(RegisterCall call)
+    {
+        if (world.History.LinearizableBuckets.Contains(call.Key.Bucket)) return false;
+        if (call.Attempts.Exists(static each => each.Outcome == CallOutcome.Ok)) return false;
+        var (homes, range) = (world.HomesOf(call.Key, 3).ToList(), KeySpace.RangeOf(call.Key, separator: null, world.Ring.KeyRanges));
+        return homes.Exists(home => home.Name == world.History.DeadNode) && homes.Exists(IsBeingRefilled);
+
+        bool IsBeingRefilled(SimulatedNode home) => home.IsUp && home.Service<RangeCompleteness>()
+            .FilledUpTo(range, home.Service<CurrentRing>().Snapshot.VersionOf(range), RecordKinds.Plain) < 3;
     }
 
     private async Task ForKeysOfAsync(IEnumerable<RegisterCall> calls, KeyCall request)

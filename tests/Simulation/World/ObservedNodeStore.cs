@@ -25,14 +25,14 @@ internal sealed class ObservedNodeStore : INodeStore
     private static readonly ConditionalWeakTable<WriteCommand, Dictionary<string, object>?> Contexts = [];
 
     private readonly INodeStore _store;
-    private readonly Func<IRangeStore, ObservedRange> _observe;
+    private readonly Func<int, IRangeStore, ObservedRange> _observe;
 
     public ObservedNodeStore(INodeStore store, SimulatedWorld world, TimeProvider clock, string node, int life)
     {
         _store = store;
         var unfinished = world.History.Stored.Where(stored => stored.Node == node && stored.Completed is null)
             .ToLookup(static stored => stored.Key);
-        _observe = range => new ObservedRange(range, world, clock, node, life, unfinished);
+        _observe = (number, range) => new ObservedRange(number, range, world, clock, node, life, unfinished);
     }
 
     public Actor Actor => _store.Actor;
@@ -84,7 +84,7 @@ internal sealed class ObservedNodeStore : INodeStore
     public async ValueTask<IRangeStore> OpenRangeAsync(int range, CancellationToken cancellationToken)
     {
         var opened = await _store.OpenRangeAsync(range, cancellationToken);
-        return range < NodeStates.FirstRange ? _observe(opened) : opened;
+        return range < NodeStates.FirstRange ? _observe(range, opened) : opened;
     }
 
     public ValueTask<IReadOnlyList<int>> ListRangesAsync() => _store.ListRangesAsync();
@@ -92,7 +92,8 @@ internal sealed class ObservedNodeStore : INodeStore
     public ValueTask<IReadOnlyList<RangeSize>> GetSizesAsync() => _store.GetSizesAsync();
 
     internal sealed class ObservedRange(
-        IRangeStore range, SimulatedWorld world, TimeProvider clock, string node, int life, ILookup<ObjectKey, StoredSet> unfinished)
+        int number, IRangeStore range, SimulatedWorld world, TimeProvider clock, string node, int life,
+        ILookup<ObjectKey, StoredSet> unfinished)
         : IRangeStore, IDotCounter, IReadsListed
     {
         private readonly HashSet<Dot> _new = [];
@@ -139,7 +140,11 @@ internal sealed class ObservedNodeStore : INodeStore
             foreach (var sibling in set.Siblings)
                 if (_new.Remove(sibling.Dot)) world.History.Add(MintedOf(key, sibling));
             if (ObservedCoordinator.Withdrawal is { } withdrawal) world.History.Withdrawals.Add(withdrawal);
-            var stored = new StoredSet(world.Now, node, life, key, set) { IsOfOldCopy = key.Equals(RequestContext.Get(OldCopyEntry)) };
+            var stored = new StoredSet(world.Now, node, life, key, set)
+            {
+                Range = number,
+                IsOfOldCopy = key.Equals(RequestContext.Get(OldCopyEntry)),
+            };
             world.History.Add(stored);
             if (set.IsRegister()) world.Trace.Add(world.Now, "accept", node, $"{key.Bucket}/{key.Key}", RegisterRecords.BallotOf(set));
             // A cell's name has characters that no line should have.
@@ -163,6 +168,7 @@ internal sealed class ObservedNodeStore : INodeStore
         private MintedVersion MintedOf(ObjectKey key, VersionedValue version) =>
             new(world.Now, node, key, version, BulkPutOf(version.Content) ?? OperationOf())
             {
+                Range = number,
                 Read = ObservedCoordinator.Read,
                 Data = RequestContext.Get(DataEntry) as DataRecord,
             };
