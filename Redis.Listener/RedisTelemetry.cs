@@ -5,7 +5,7 @@ using OrleansKv.Admission.Load;
 
 namespace OrleansKv.Redis.Listener;
 
-/// <summary>The Redis listener's log messages; event ids 5110 to 5119.</summary>
+/// <summary>The Redis listener's log messages; event ids 5110 to 5129.</summary>
 internal static partial class RedisLog
 {
     [LoggerMessage(5110, LogLevel.Information, "Listening for Redis clients at {Address}.")]
@@ -21,6 +21,9 @@ internal static partial class RedisLog
         5113, LogLevel.Warning,
         "The Redis command {Command} was refused: {Reason}. The client's library may hide that. kv status counts further ones.")]
     public static partial void CommandRefused(this ILogger logger, string command, string reason);
+
+    [LoggerMessage(5120, LogLevel.Warning, "Redis database 0 cannot be used yet: {Reason}")]
+    public static partial void DatabaseNotCreated(this ILogger logger, string reason);
 }
 
 /// <summary>Why the listener closes a connection.</summary>

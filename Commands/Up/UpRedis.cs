@@ -32,7 +32,7 @@ internal sealed record UpRedis(RedisOptions Options, IServiceProvider FrontDoor)
     {
         services.AddSingleton(FrontDoor.GetRequiredService<ClientLimits>()).AddSingleton(FrontDoor.GetRequiredService<HotKeys>());
         if (FrontDoor.GetService<RenewedCertificate>() is { } certificate) services.AddSingleton(certificate);
-        NodeRedis.Add(services, Options, coordination, store);
+        NodeRedis.Add(services, Options, coordination, hasDisk: store != StoreKind.Memory);
     }
 
     /// <summary>For a node that is a process of its own.</summary>

@@ -19,11 +19,11 @@ internal class KvGrainStorage(
     public virtual async Task ReadStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
-        var found = await states.ReadAsync(states.KeyOf(stateName, grainId), cancellationToken);
+        var (found, bytes) = await states.ReadWholeAsync(states.KeyOf(stateName, grainId), cancellationToken);
         var before = HeldState.Parse(grainState.ETag);
         var held = found.Held;
         if (held.Current is { IsClear: false })
-            (grainState.State, grainState.RecordExists) = (serializer.Deserialize<T>(new BinaryData(found.Bytes))!, true);
+            (grainState.State, grainState.RecordExists) = (serializer.Deserialize<T>(new BinaryData(bytes))!, true);
         else
             (grainState.State, grainState.RecordExists) = (New<T>(), false);
 
@@ -59,7 +59,7 @@ internal class KvGrainStorage(
         CancellationToken cancellationToken)
     {
         var held = HeldState.Parse(grainState.ETag);
-        var write = held.Next(isClear, time.GetUtcNow());
+        var write = held.Next(isClear, time.GetUtcNow(), StateParts.AreNeeded(bytes));
         try
         {
             var written = await states.ReplaceAsync(states.KeyOf(stateName, grainId), held, write, bytes, cancellationToken);

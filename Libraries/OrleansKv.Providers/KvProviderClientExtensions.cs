@@ -3,6 +3,7 @@ using Orleans.Messaging;
 using OrleansKv.Client;
 using OrleansKv.Providers;
 using OrleansKv.Providers.Clustering;
+using OrleansKv.Providers.Streams;
 
 namespace Orleans.Hosting;
 
@@ -27,6 +28,18 @@ public static class KvProviderClientExtensions
         ArgumentNullException.ThrowIfNull(builder);
         TableServices.Add<IGatewayListProvider, KvGatewayList>(builder.Services, TableServices.MembershipBucket);
         if (configureOptions is not null) builder.Services.Configure(configureOptions);
+        return builder;
+    }
+
+    /// <summary>Lets the client send to and subscribe to the streams of a provider that its silos have.</summary>
+    /// <param name="builder">The Orleans client.</param>
+    /// <param name="name">The provider's name, as in <c>GetStreamProvider</c>.</param>
+    /// <param name="configureOptions">Changes the settings.</param>
+    public static IClientBuilder AddOrleansKvStreams(
+        this IClientBuilder builder, string name, Action<KvStreamOptions>? configureOptions = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        StreamServices.AddTo(builder, name, configureOptions);
         return builder;
     }
 }

@@ -1,8 +1,11 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Providers;
 using OrleansKv.Client;
 using OrleansKv.Providers;
 using OrleansKv.Providers.Clustering;
+using OrleansKv.Providers.Journals;
 using OrleansKv.Providers.Reminders;
+using OrleansKv.Providers.Streams;
 
 namespace Orleans.Hosting;
 
@@ -42,5 +45,34 @@ public static class KvProviderSiloExtensions
         TableServices.Add<IReminderTable, KvReminderTable>(builder.Services, TableServices.ReminderBucket);
         if (configureOptions is not null) builder.Services.Configure(configureOptions);
         return builder.AddReminders();
+    }
+
+    /// <summary>Adds a persistent stream provider, which keeps its events, checkpoints and subscriptions in OrleansKv.</summary>
+    /// <param name="builder">The silo.</param>
+    /// <param name="name">The provider's name, as in <c>GetStreamProvider</c>.</param>
+    /// <param name="configureOptions">Changes the settings.</param>
+    public static ISiloBuilder AddOrleansKvStreams(this ISiloBuilder builder, string name, Action<KvStreamOptions>? configureOptions = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        StreamServices.AddTo(builder, name, configureOptions);
+        return builder;
+    }
+
+    /// <summary>Keeps the events of journaled grains that name no log-consistency provider in OrleansKv.</summary>
+    /// <param name="builder">The silo.</param>
+    /// <param name="configureOptions">Changes the settings.</param>
+    public static ISiloBuilder AddOrleansKvJournalAsDefault(this ISiloBuilder builder, Action<KvJournalOptions>? configureOptions = null) =>
+        builder.AddOrleansKvJournal(ProviderConstants.DEFAULT_LOG_CONSISTENCY_PROVIDER_NAME, configureOptions);
+
+    /// <summary>Keeps the events of journaled grains that name this log-consistency provider in OrleansKv.</summary>
+    /// <param name="builder">The silo.</param>
+    /// <param name="name">The provider's name, as in <c>[LogConsistencyProvider(ProviderName = "name")]</c>.</param>
+    /// <param name="configureOptions">Changes the settings.</param>
+    public static ISiloBuilder AddOrleansKvJournal(
+        this ISiloBuilder builder, string name, Action<KvJournalOptions>? configureOptions = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        KvJournalProvider.AddTo(builder, name, configureOptions);
+        return builder;
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -25,9 +26,26 @@ internal static class TableServices
         if (services.Any(static service => service.ServiceType == typeof(TTable))) return;
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<TTable>(provider, bucket(provider)));
         services.AddSingleton(static provider => provider.GetRequiredService<TTable>().Check);
-        // A grain's reminders may be kept by another silo, so the store's errors have to travel.
-        services.Configure<ExceptionSerializationOptions>(
-            static options => options.SupportedNamespacePrefixes.Add(typeof(KvException).Namespace!));
+        // A grain's reminders may be kept by another silo.
+        LetErrorsTravel(services);
+    }
+
+    /// <summary>Otherwise the caller of a grain that fails with the store's error gets only "Could not find a codec".</summary>
+    public static void LetErrorsTravel(IServiceCollection services) => services.Configure<ExceptionSerializationOptions>(
+        static options => options.SupportedNamespacePrefixes.Add(typeof(KvException).Namespace!));
+
+    /// <exception cref="OrleansConfigurationException">The option is out of its bounds.</exception>
+    public static void Check(
+        bool holds, string options, object value, string bounds, [CallerArgumentExpression(nameof(value))] string name = "")
+    {
+        if (!holds) throw new OrleansConfigurationException($"{options}.{name} is {value}; it must be {bounds}.");
+    }
+
+    /// <summary>The bucket of streams or journals. They follow clustering, so that the address of the store is given once.</summary>
+    public static TableBucket PartitionedBucket(IServiceProvider provider, string options, string bucket, string? client, TimeSpan timeout)
+    {
+        client ??= provider.GetRequiredService<IOptions<KvClusteringOptions>>().Value.Client;
+        return CreateBucket(provider, options, bucket, client, timeout, KeyParts.Separator);
     }
 
     public static TableBucket MembershipBucket(IServiceProvider provider)
@@ -50,7 +68,8 @@ internal static class TableServices
             && (nodes.Gateways.Count == 0 || (own.ClusterId, own.ServiceId) == (nodes.ClusterId, nodes.ServiceId));
     }
 
-    private static TableBucket CreateBucket(IServiceProvider provider, string options, string bucket, string? clientName, TimeSpan timeout)
+    private static TableBucket CreateBucket(
+        IServiceProvider provider, string options, string bucket, string? clientName, TimeSpan timeout, string? separator = null)
     {
         if (!RequestCheck.IsBucket(bucket))
             throw new OrleansConfigurationException($"{options}.Bucket is '{bucket}'; it must be 1 to 64 of A-Z a-z 0-9 . _ -.");
@@ -68,6 +87,6 @@ internal static class TableServices
             : provider.GetService<IKvClient>() ?? throw new OrleansConfigurationException(
                 $"{options}.Client is not set, and the services have no IKvClient. "
                 + "Pass a connection string to UseOrleansKv, or call services.AddOrleansKvHttp(...).");
-        return new TableBucket(client, bucket, timeout, provider.GetRequiredService<ILogger<TableBucket>>());
+        return new TableBucket(client, bucket, timeout, provider.GetRequiredService<ILogger<TableBucket>>(), separator);
     }
 }

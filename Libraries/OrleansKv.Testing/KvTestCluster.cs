@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Diagnostics;
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.TestingHost;
 using OrleansKv.Client;
@@ -35,6 +34,7 @@ public sealed class KvTestCluster : IAsyncDisposable
     private readonly Dictionary<string, InProcessSiloHandle> _running = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, FrontDoor> _doors = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, int> _ports = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, IPEndPoint> _redis = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, INodeStore> _memory = new(StringComparer.Ordinal);
     private readonly DirectoryInfo? _directory;
     private KvClient? _client;
@@ -70,6 +70,12 @@ public sealed class KvTestCluster : IAsyncDisposable
     public IReadOnlyDictionary<string, Uri> Urls => _options.Http
         ? _doors.ToDictionary(static door => door.Key, static door => door.Value.Url)
         : throw new InvalidOperationException("The cluster has no addresses: start it with KvTestClusterOptions.Http = true.");
+
+    /// <summary>The address of each node's Redis port, by the node's name. A node keeps it when it is started again.</summary>
+    /// <exception cref="InvalidOperationException">The cluster was started without <see cref="KvTestClusterOptions.Redis"/>.</exception>
+    public IReadOnlyDictionary<string, IPEndPoint> RedisEndpoints => _options.Redis
+        ? _redis
+        : throw new InvalidOperationException("The cluster has no Redis ports: start it with KvTestClusterOptions.Redis = true.");
 
     /// <summary>Makes references to the cluster's grains, as an Orleans client does.</summary>
     public IGrainFactory Grains => _cluster.Client;
@@ -221,6 +227,8 @@ public sealed class KvTestCluster : IAsyncDisposable
         else
             silo.Services.AddSingleton(_memory.GetOrAdd(node, NewStore));
         silo.AddOrleansKv(_nodeOptions);
+        if (_options.Redis)
+            RedisPort.AddTo(silo.Services, _redis.GetOrAdd(node, _ => RedisPort.FindFree()), _nodeOptions.Coordination, _options.OnDisk);
         _options.ConfigureSilo?.Invoke(node, silo);
     }
 

@@ -14,6 +14,9 @@ public sealed record KvTestClusterOptions
     /// <summary>Whether each node serves the HTTP API on a free port: see <see cref="KvTestCluster.Urls"/>. Default false.</summary>
     public bool Http { get; init; }
 
+    /// <summary>Whether each node serves Redis clients: see <see cref="KvTestCluster.RedisEndpoints"/>. Default false.</summary>
+    public bool Redis { get; init; }
+
     /// <summary>Changes the nodes' settings: <c>node => node with { ... }</c>.</summary>
     public Func<KvNodeOptions, KvNodeOptions>? ConfigureNodes { get; init; }
 

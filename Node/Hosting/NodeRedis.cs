@@ -6,7 +6,6 @@ using OrleansKv.Client.Api.Hosting.Connections;
 using OrleansKv.Coordination;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Identity;
-using OrleansKv.Node.Stores;
 using OrleansKv.Primitives.Rules;
 using OrleansKv.Primitives.Versioning;
 using OrleansKv.Redis;
@@ -22,7 +21,7 @@ using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Node.Hosting;
 
-/// <summary>Joins the Redis listener to its node.</summary>
+/// <summary>Joins the Redis listener to its node. The package for tests compiles this file too.</summary>
 internal static class NodeRedis
 {
     /// <exception cref="ArgumentException">A setting cannot be used; the message names it.</exception>
@@ -54,13 +53,13 @@ internal static class NodeRedis
         services.AddSingleton(new DatabaseNames(redis.BucketPrefix, redis.Databases));
 
     /// <summary>Goes after the silo.</summary>
-    public static void Add(IServiceCollection services, RedisOptions redis, CoordinationOptions node, StoreKind store)
+    public static void Add(IServiceCollection services, RedisOptions redis, CoordinationOptions node, bool hasDisk)
     {
         AddNames(services, redis);
         services.AddSingleton(new NodeSetting("Kv:Redis:BucketPrefix", redis.BucketPrefix, IsFixed: true));
         var limits = new NodeLimits(
             RequestRules.MaxKeyBytes, node.MaxValueBytes, node.MaxConcurrentRequests, node.MaxRequestBytesInFlight, node.RequestTimeout,
-            store != StoreKind.Memory);
+            hasDisk);
         services.AddSingleton<RingSize>(static provider => () => provider.GetRequiredService<CurrentRing>().Snapshot.Ring.Members.Length);
         services.AddSingleton<RangeOfKey>(static provider => key => provider.GetRequiredService<Peers>().RangeOf(key));
         services.AddSingleton<ProposersAbort>(static provider =>

@@ -114,7 +114,7 @@ internal static class NodeProcess
     private static void AddRedis(WebApplicationBuilder builder, ServeSettings settings)
     {
         if (settings.Redis.UsesTls) DoorHttps.AddCertificate(builder);
-        NodeRedis.Add(builder.Services, settings.Redis, settings.Coordination, settings.Store.Kind);
+        NodeRedis.Add(builder.Services, settings.Redis, settings.Coordination, hasDisk: settings.Store.Kind != StoreKind.Memory);
     }
 
     private static async Task<int> RunAsync(WebApplication app, ParentLink? parent, TimeSpan stopTimeout, TextWriter error, params CancellationToken[] stops)

@@ -7,7 +7,7 @@ namespace OrleansKv.Redis.Listener.Keyspace;
 /// The buckets of the databases. A bucket stays linearizable even after a drop, so each is checked once. Database 0 is created at the
 /// start, before a write over HTTP can take its name for a plain bucket.
 /// </summary>
-internal sealed partial class Databases(
+internal sealed class Databases(
     RedisOptions options, IGrainFactory grains, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<Databases> logger)
     : BackgroundService
 {
@@ -43,16 +43,13 @@ internal sealed partial class Databases(
             var isFinal = error.Code == KvErrorCode.BucketInUse;
             if (isFinal || (!hasWarned && time.GetElapsedTime(began) > Patience))
             {
-                NotCreated(logger, error.Detail);
+                logger.DatabaseNotCreated(error.Detail);
                 hasWarned = true;
             }
             if (isFinal) break;
             await Task.Delay(hasWarned ? LongPause : ShortPause, time, stoppingToken);
         }
     }
-
-    [LoggerMessage(5120, LogLevel.Warning, "Redis database 0 cannot be used yet: {Reason}")]
-    private static partial void NotCreated(ILogger logger, string reason);
 
     private async Task<RequestError?> TryFirstAsync(CancellationToken stoppingToken)
     {

@@ -1,3 +1,5 @@
+using Orleans.Streams;
+
 namespace OrleansKv.Samples.Silos;
 
 internal interface IPage : IGrainWithStringKey
@@ -18,7 +20,7 @@ internal sealed class PageState
     [Id(2)] public string? Silo { get; set; }
 }
 
-/// <summary>Counts its visits. From the first one on, it also counts the ticks of a reminder.</summary>
+/// <summary>Counts its visits, and sends each to a stream. From the first one on, it also counts the ticks of a reminder.</summary>
 internal sealed class Page([PersistentState("page")] IPersistentState<PageState> page, ILocalSiloDetails silo) : Grain, IPage, IRemindable
 {
     public static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
@@ -28,6 +30,8 @@ internal sealed class Page([PersistentState("page")] IPersistentState<PageState>
         if (page.State.Visits == 0) await this.RegisterOrUpdateReminder("tick", Period, Period);
         page.State.Visits++;
         await SaveAsync();
+        var visits = this.GetStreamProvider(History.Provider).GetStream<Visit>(History.Streams, this.GetPrimaryKeyString());
+        await visits.OnNextAsync(new Visit(page.State.Visits, DateTimeOffset.UtcNow));
         return page.State;
     }
 

@@ -4,6 +4,7 @@ using OrleansKv.Benchmarks.Http;
 using OrleansKv.Benchmarks.Neighbors;
 using OrleansKv.Benchmarks.Partitions;
 using OrleansKv.Benchmarks.Peers;
+using OrleansKv.Benchmarks.Providers;
 using OrleansKv.Benchmarks.Ring;
 using OrleansKv.Benchmarks.Sick;
 using OrleansKv.Benchmarks.Size;
@@ -39,6 +40,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["neighbors"] = NeighborsBenchmark.RunAsync,
     ["several"] = SeveralBenchmark.RunAsync,
     ["partitions"] = PartitionsBenchmark.RunAsync,
+    ["providers"] = ProvidersBenchmark.RunAsync,
     ["order"] = OrderBenchmark.RunAsync,
 };
 

@@ -5,7 +5,7 @@ public sealed class LogClassTests
 {
     public static TheoryData<string> Projects =>
     [
-        "Admission", "Client.Api", "Grains.Interfaces", "Redis.Commands",
+        "Admission", "Client.Api", "Grains.Interfaces", "Redis.Commands", "Redis.Listener",
         .. Directory.GetDirectories(Path.Combine(RepositoryFiles.Root, "Libraries"))
             .Select(static path => $"Libraries/{Path.GetFileName(path)}"),
     ];

@@ -201,9 +201,10 @@ public sealed class ContractTests(StorageCluster cluster) : IClassFixture<Storag
     }
 
     [Theory]
-    [MemberData(nameof(Ways))]
+    [InlineData("silo")]
+    [InlineData("http")]
     [InlineData("large client")]
-    public async Task A_state_that_is_too_large_names_the_settings_to_raise(string way)
+    public async Task A_state_that_is_too_large_for_a_strong_bucket_names_the_settings_to_raise(string way)
     {
         var storage = way == "large client" ? cluster.OverHttp(static options => options with { MaxValueBytes = 2 << 20 }) : Storage(way);
         var (grain, state) = (NewGrain(), new GrainState<Inventory>(new Inventory { Name = new string('x', 1 << 20) }));

@@ -32,12 +32,15 @@ public sealed class PackageTests(BuiltPackages packages)
     [InlineData("OrleansKv.Grains", "OrleansKv.Grains.Interfaces", "Microsoft.Orleans.Reminders", "Microsoft.Orleans.Sdk",
         "Microsoft.Orleans.Server", "Npgsql", "OrleansKv.Admission", "OrleansKv.Redis.Commands", "RocksDB")]
     [InlineData("OrleansKv.Redis.Commands", "LuaCSharp")]
+    [InlineData("OrleansKv.Redis.Listener", "OrleansKv.Admission", "OrleansKv.Grains.Interfaces", "OrleansKv.Redis.Commands")]
     [InlineData("OrleansKv.OpenTelemetry", "OpenTelemetry.Api")]
     [InlineData("OrleansKv.Grains.Interfaces", "OrleansKv.Abstractions", "Microsoft.Orleans.Connections.Security", "Microsoft.Orleans.Sdk")]
     [InlineData("OrleansKv.GrainStorage", "OrleansKv.Client", "OrleansKv.GrainStorage.Http")]
     [InlineData("OrleansKv.GrainStorage.Http", "OrleansKv.Client.Http", "Microsoft.Orleans.Runtime", "Microsoft.Orleans.Sdk")]
-    [InlineData("OrleansKv.Providers", "OrleansKv.GrainStorage.Http", "Microsoft.Orleans.Reminders", "Microsoft.Orleans.Sdk")]
-    [InlineData("OrleansKv.Testing", "OrleansKv.Client.Api", "OrleansKv.Grains", "OrleansKv.Client", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.TestingHost")]
+    [InlineData("OrleansKv.Providers", "OrleansKv.GrainStorage.Http", "Microsoft.Orleans.Reminders", "Microsoft.Orleans.Sdk",
+        "Microsoft.Orleans.Streaming", "Microsoft.Orleans.EventSourcing")]
+    [InlineData("OrleansKv.Testing", "OrleansKv.Client.Api", "OrleansKv.Grains", "OrleansKv.Client", "OrleansKv.Redis.Listener",
+        "Microsoft.Orleans.Sdk", "Microsoft.Orleans.TestingHost")]
     public async Task A_package_says_what_it_is_and_brings_only_what_its_users_need(string id, params string[] dependencies)
     {
         using var package = ZipFile.OpenRead(Assert.Single(Directory.GetFiles(packages.Own, $"{id}.{packages.Version}.nupkg")));

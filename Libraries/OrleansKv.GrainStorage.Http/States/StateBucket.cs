@@ -108,4 +108,7 @@ internal sealed partial class StateBucket(IKvClient client, string name, ILogger
 
     [LoggerMessage(6302, LogLevel.Debug, "The bucket '{Bucket}' could not be checked at the start, and is checked at its first use.")]
     private static partial void NotChecked(ILogger logger, string bucket, Exception exception);
+
+    [LoggerMessage(6303, LogLevel.Information, "Parts of a replaced state stay in the bucket '{Bucket}' until its next large write.")]
+    internal static partial void PartsNotRemoved(ILogger logger, string bucket, Exception exception);
 }

@@ -21,6 +21,7 @@ internal sealed class StateStore(
     private static readonly KvGetOptions Strict = new() { Sloppy = false };
 
     private readonly StateBucket _bucket = new(client, bucket, logger, allowsStrong);
+    private readonly StateParts _parts = new(client, bucket, logger);
 
     public StateBucket Bucket => _bucket;
 
@@ -44,6 +45,22 @@ internal sealed class StateStore(
         return found;
     }
 
+    /// <summary>The same with the state's bytes, also where those are in parts.</summary>
+    /// <exception cref="KvException">The store failed, or a part is missing.</exception>
+    public async Task<(StoredState Found, ReadOnlyMemory<byte> Bytes)> ReadWholeAsync(string key, CancellationToken cancellationToken)
+    {
+        for (var found = await ReadAsync(key, cancellationToken); ;)
+        {
+            if (found.Held.Current is not { IsInParts: true }) return (found, found.Bytes);
+            if (PartSet.Parse(Encoding.ASCII.GetString(found.Bytes.Span)) is { } set
+                && await _parts.ReadAsync(set, cancellationToken) is { } bytes)
+                return (found, bytes);
+            (var before, found) = (found, await ReadAsync(key, cancellationToken));
+            if (found.Held.StoreETag == before.Held.StoreETag)
+                throw new KvException(KvCodes.ValueDamaged, "A part of the grain's state is missing. Restore the bucket's '#part-' keys.");
+        }
+    }
+
     /// <summary>
     /// Replaces a state. In a strong bucket it then reads it to see what became of the write. The store's answer does not always tell:
     /// <list type="bullet">
@@ -65,7 +82,14 @@ internal sealed class StateStore(
         string key, HeldState held, WriteId write, ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
     {
         if (await _bucket.PrepareAsync(cancellationToken))
-            return await CompareAndSetAsync(key, held, write, bytes, cancellationToken);
+        {
+            return await (write.IsInParts || held.Current?.IsInParts == true || held.Tried?.IsInParts == true
+                ? ReplaceWithPartsAsync(key, held, write, bytes, cancellationToken)
+                : CompareAndSetAsync(key, held, write, bytes, cancellationToken));
+        }
+
+        // Here a write that has succeeded may be lost, and the state before it come back. So no parts could ever be removed.
+        write = write with { IsInParts = false };
         var replaced = held;
         for (var attempt = 1; ; attempt++)
         {
@@ -104,6 +128,34 @@ internal sealed class StateStore(
 
     private static InconsistentStateException Inconsistent(StoredState found, HeldState held, Exception? inner) => new(
         "Another activation has written the grain's state since this one read it.", found.Held.ToString(), held.ToString(), inner);
+
+    /// <summary>Replaces a state in a linearizable bucket, where the new one or the old one is in <see cref="StateParts"/>.</summary>
+    private async Task<HeldState> ReplaceWithPartsAsync(
+        string key, HeldState held, WriteId write, ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
+    {
+        List<PartSet> own = [], earlier;
+        if (write.IsInParts)
+        {
+            (var set, earlier) = await _parts.WriteAsync(key, bytes, cancellationToken);
+            (own, bytes) = ([set], Encoding.ASCII.GetBytes($"{set}"));
+        }
+        else
+        {
+            earlier = await _parts.FindSetsAsync(key, cancellationToken);
+        }
+
+        try
+        {
+            var written = await CompareAndSetAsync(key, held, write, bytes, cancellationToken);
+            await _parts.RemoveAsync(key, earlier);
+            return written;
+        }
+        catch (InconsistentStateException)
+        {
+            await _parts.RemoveAsync(key, own);
+            throw;
+        }
+    }
 
     /// <summary>Replaces a state in a linearizable bucket. An acknowledgement is final there, so only a failure needs a read.</summary>
     private async Task<HeldState> CompareAndSetAsync(
@@ -175,9 +227,9 @@ internal sealed class StateStore(
         catch (KvException refusal) when (refusal.Code == KvCodes.ValueTooLarge)
         {
             throw refusal.Restate(
-                $"The grain state of {bytes.Length} bytes is too large. {refusal.Message} Raise Kv:Coordination:MaxValueBytes on every "
-                + "node, up to 64 MiB. If this silo adds a client, also raise KvClientOptions.MaxValueBytes and, over HTTP, "
-                + "Kv:Api:MaxValueBytes.",
+                $"The grain state of {bytes.Length} bytes is too large. {refusal.Message} Only a linearizable bucket stores a state "
+                + "over 1 MiB in parts. Or raise Kv:Coordination:MaxValueBytes on every node. If this silo adds a client, also raise "
+                + "KvClientOptions.MaxValueBytes and, over HTTP, Kv:Api:MaxValueBytes.",
                 refusal.IsCertainlyUndone);
         }
         catch (KvException exception) when (!exception.IsCertainlyUndone || exception.IsFinalRefusal)

@@ -83,8 +83,8 @@ internal sealed record HeldState(WriteId? Current, WriteId? Tried, string? Store
     /// <summary>
     /// Names the next write. While it is not known what became of the last one, its successors are known by the same number.
     /// </summary>
-    public WriteId Next(bool isClear, DateTimeOffset now) =>
-        new(((Tried ?? Current)?.Revision ?? 0) + 1, Tried?.Unique ?? Guid.CreateVersion7(now), isClear);
+    public WriteId Next(bool isClear, DateTimeOffset now, bool isInParts = false) =>
+        new(((Tried ?? Current)?.Revision ?? 0) + 1, Tried?.Unique ?? Guid.CreateVersion7(now), isClear, isInParts);
 
     /// <summary>
     /// Whether a state that was found is the one that the activation knows, or a write of its own. Anything else somebody else has written.
@@ -104,10 +104,11 @@ internal sealed record HeldState(WriteId? Current, WriteId? Tried, string? Store
 /// <param name="Revision">One more than that of the write before it.</param>
 /// <param name="Unique">Tells writes of the same revision apart. It begins with the time.</param>
 /// <param name="IsClear">True when the write cleared the state.</param>
-internal readonly record struct WriteId(long Revision, Guid Unique, bool IsClear) : IComparable<WriteId>
+/// <param name="IsInParts">True when the value is only the manifest of <see cref="StateParts"/>.</param>
+internal readonly record struct WriteId(long Revision, Guid Unique, bool IsClear, bool IsInParts = false) : IComparable<WriteId>
 {
     private const string MediaType = "application/x-grain-state;write=";
-    private const string Cleared = "-cleared";
+    private const string Cleared = "cleared", InParts = "parts";
 
     public string ContentType => MediaType + this;
 
@@ -119,22 +120,22 @@ internal readonly record struct WriteId(long Revision, Guid Unique, bool IsClear
 
     public static bool TryParse(string text, out WriteId write)
     {
-        var isClear = text.EndsWith(Cleared, StringComparison.Ordinal);
-        var parts = (isClear ? text[..^Cleared.Length] : text).Split('-');
+        var parts = text.Split('-');
         write = default;
-        if (parts.Length != 2
+        if (parts is not ([_, _] or [_, _, Cleared or InParts])
             || !long.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out var revision)
             || !Guid.TryParseExact(parts[1], "N", out var unique))
         {
             return false;
         }
-        write = new WriteId(revision, unique, isClear);
+        write = new WriteId(revision, unique, IsClear: parts[^1] == Cleared, IsInParts: parts[^1] == InParts);
         return true;
     }
 
     public int CompareTo(WriteId other) => (Revision, Unique).CompareTo((other.Revision, other.Unique));
 
-    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Revision}-{Unique:N}{(IsClear ? Cleared : "")}");
+    public override string ToString() => string.Create(
+        CultureInfo.InvariantCulture, $"{Revision}-{Unique:N}{(IsClear ? $"-{Cleared}" : IsInParts ? $"-{InParts}" : "")}");
 }
 
 /// <summary>

@@ -10,8 +10,8 @@ using OrleansKv.Coordination;
 
 namespace OrleansKv.Providers.Tables;
 
-/// <summary>A linearizable bucket of JSON documents.</summary>
-internal sealed class TableBucket(IKvClient client, string name, TimeSpan startTimeout, ILogger logger)
+/// <summary>A linearizable bucket of JSON documents. With a separator it also has partitions.</summary>
+internal sealed class TableBucket(IKvClient client, string name, TimeSpan startTimeout, ILogger logger, string? separator = null)
 {
     private static readonly Backoff StartPauses = Backoff.FromMilliseconds(100, 2_000);
 
@@ -102,20 +102,26 @@ internal sealed class TableBucket(IKvClient client, string name, TimeSpan startT
     {
         if (_isPrepared) return;
         var found = BucketKinds.RequireKept(await client.GetBucketAsync(name, cancellationToken), name, "the tables of Orleans");
-        if (found is { Consistency: Consistency.Eventual, Type: null }) found = await CreateAsync(cancellationToken);
-        if (found.Consistency != Consistency.Linearizable)
+        if (found is { Consistency: Consistency.Eventual, Type: null } || (found.Consistency == Consistency.Linearizable && !Fits(found)))
+            found = await CreateAsync(cancellationToken);
+        if (!Fits(found))
         {
+            var kind = separator is null ? "linearizable" : $"linearizable with partitionBy={separator}";
             throw new KvException(
-                KvCodes.BucketInUse, "The bucket is already in use, and is not linearizable. Set the option Bucket to another name.");
+                KvCodes.BucketInUse, $"The bucket is already in use, and is not {kind}. Set the option Bucket to another name.");
         }
         _isPrepared = true;
     }
+
+    private bool Fits(BucketProperties found) =>
+        found.Consistency == Consistency.Linearizable && (separator is null || found.PartitionBy == separator);
 
     private async Task<BucketProperties> CreateAsync(CancellationToken cancellationToken)
     {
         try
         {
-            return await client.UpdateBucketAsync(name, BucketKinds.AsLinearizable, cancellationToken);
+            return await client.UpdateBucketAsync(
+                name, found => BucketKinds.AsLinearizable(found) with { PartitionBy = separator ?? found.PartitionBy }, cancellationToken);
         }
         catch (KvException refusal) when (refusal.Code == KvCodes.BucketInUse)
         {
@@ -124,7 +130,8 @@ internal sealed class TableBucket(IKvClient client, string name, TimeSpan startT
         }
         catch (KvException refusal) when (refusal.Code == KvCodes.Forbidden)
         {
-            throw refusal.Restate($"{refusal.Message} An administrator can run: kv bucket {name} consistency=linearizable", isUndone: true);
+            var properties = separator is null ? "consistency=linearizable" : $"consistency=linearizable partitionBy={separator}";
+            throw refusal.Restate($"{refusal.Message} An administrator can run: kv bucket {name} {properties}", isUndone: true);
         }
     }
 }

@@ -29,7 +29,7 @@ public sealed class OrleansSampleTests(ITestOutputHelper output) : IAsyncLifetim
     }
 
     [Fact]
-    public async Task Grains_and_reminders_go_on_while_a_silo_and_a_node_are_killed()
+    public async Task Grains_reminders_streams_and_journals_go_on_while_a_silo_and_a_node_are_killed()
     {
         var (first, second) = (TestPorts.Free(3), TestPorts.Free(3));
         await Task.WhenAll(JoinAsync(first), JoinAsync(second));
@@ -41,6 +41,13 @@ public sealed class OrleansSampleTests(ITestOutputHelper output) : IAsyncLifetim
         // A new silo joins and takes over, while the node is still dead.
         await JoinAsync(first);
         await KillAsync(_silos[1], first, before, Task.CompletedTask);
+
+        foreach (var page in Enumerable.Range(0, 40))
+        {
+            await ProcessCluster.EventuallyAsync("the journal has each visit once", async () =>
+                await _http.GetFromJsonAsync<Visit[]>($"http://127.0.0.1:{first}/pages/{page}/history")
+                    is [{ Number: 1 }, { Number: 2 }, { Number: 3 }]);
+        }
     }
 
     private async Task<Page[]> KillAsync(Process silo, int survivor, Page[] before, Task otherFault)
@@ -100,6 +107,8 @@ public sealed class OrleansSampleTests(ITestOutputHelper output) : IAsyncLifetim
         using var answer = await _http.SendAsync(request);
         return (await answer.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<Page>())!;
     }
+
+    private sealed record Visit(int Number);
 
     private sealed record Page(int Visits, int Ticks, string Silo);
 }

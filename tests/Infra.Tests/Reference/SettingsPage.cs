@@ -50,7 +50,7 @@ internal static class SettingsPage
     private static readonly string[] Libraries =
     [
         "KvClientOptions", "KvOrleansOptions", "KvCacheOptions", "KvGrainStorageOptions", "KvClusteringOptions", "KvReminderOptions",
-        "KvTestClusterOptions", "NodeStoreOptions", "LogStoreOptions", "PostgresStoreOptions",
+        "KvStreamOptions", "KvJournalOptions", "KvTestClusterOptions", "NodeStoreOptions", "LogStoreOptions", "PostgresStoreOptions",
     ];
 
     // Most are read by .NET or OpenTelemetry, so the product has no member to describe them on.
