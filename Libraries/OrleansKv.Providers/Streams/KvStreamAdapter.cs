@@ -29,8 +29,8 @@ internal sealed class KvStreamAdapter : IQueueAdapterFactory, IQueueAdapter, IQu
     /// <summary>What the provider's keys begin with, and the key of its layout.</summary>
     private readonly string _prefix;
 
-    /// <summary>An agent asks for a queue's cache, and then for its receiver.</summary>
-    private readonly ConcurrentDictionary<QueueId, QueueReader> _starting = new();
+    /// <summary>Of the queues that this silo has. An agent asks for a queue's cache, and then for its receiver.</summary>
+    private readonly ConcurrentDictionary<QueueId, QueueReader> _readers = new();
     private HashRingBasedStreamQueueMapper _mapper = null!;
     private QueueWriter[] _writers = [];
     private SubscriptionWatch? _subscriptions;
@@ -65,7 +65,7 @@ internal sealed class KvStreamAdapter : IQueueAdapterFactory, IQueueAdapter, IQu
     public async Task<IQueueAdapter> CreateAdapter(CancellationToken cancellationToken)
     {
         await Bucket.StartAsync(Check with { RunAsync = StartAsync }, cancellationToken);
-        if (_silo is not null) _subscriptions = new(Name, _silo, stream => _ = AnnounceAsync(stream));
+        if (_silo is not null) _subscriptions = new(Name, _silo, stream => _ = AnnounceAsync(stream), FindCache);
         return this;
     }
 
@@ -77,11 +77,15 @@ internal sealed class KvStreamAdapter : IQueueAdapterFactory, IQueueAdapter, IQu
     public Task<IStreamFailureHandler> GetDeliveryFailureHandler(QueueId queueId) =>
         Task.FromResult(_services.GetKeyedService<IStreamFailureHandler>(Name) ?? new NoOpStreamDeliveryFailureHandler(false));
 
-    public IQueueCache CreateQueueCache(QueueId queueId) =>
-        (_starting[queueId] = new QueueReader(StoreOf((int)queueId.GetNumericId()), _options, _serializer, _telemetry, _time)).Cache;
+    public IQueueCache CreateQueueCache(QueueId queueId)
+    {
+        var reader = _readers[queueId] = new QueueReader(StoreOf((int)queueId.GetNumericId()), _options, _serializer, _telemetry, _time);
+        reader.Stopping.Register(() => _readers.TryRemove(new(queueId, reader)));
+        return reader.Cache;
+    }
 
     public IQueueAdapterReceiver CreateReceiver(QueueId queueId) =>
-        _starting.TryRemove(queueId, out var reader) ? reader : throw new InvalidOperationException("The queue has no cache yet.");
+        _readers.GetValueOrDefault(queueId) ?? throw new InvalidOperationException("The queue has no cache yet.");
 
     public async Task QueueMessageBatchAsync<T>(
         StreamId streamId, IEnumerable<T> events, StreamSequenceToken? token, Dictionary<string, object>? requestContext)
@@ -126,6 +130,8 @@ internal sealed class KvStreamAdapter : IQueueAdapterFactory, IQueueAdapter, IQu
     }
 
     private QueueStore StoreOf(int queue) => new(Bucket, _prefix, queue);
+
+    private QueueCache? FindCache(StreamId stream) => _readers.GetValueOrDefault(_mapper.GetQueueForStream(stream))?.Cache;
 
     private QueueWriter WriterOf(StreamId stream) => _writers[_mapper.GetQueueForStream(stream).GetNumericId()];
 

@@ -2,7 +2,8 @@
 // entry that is not in memory is read from the store again, so no consumer holds the queue up. These invariants hold:
 //
 // 1. Every send in an entry below Delivered has been acknowledged by all consumers that the agent had for it, or is stored as set aside.
-// 2. Delivered never falls, and never passes a cursor. A cursor that begins below it is a rewind, and holds nothing back until it arrives.
+// 2. Delivered never falls. It passes no send that a cursor, or a subscriber in its handshake, has yet to get for the first time. A cursor
+//    that begins below it is a rewind, and holds back only such sends.
 // 3. Delivered is raised only while the agent waits for news. At other times a new stream may have no cursor yet, or a stopping agent may
 //    have disposed of its cursors.
 // 4. A cursor passes no send of its stream in silence: where entries are gone, its consumer gets an error first.
@@ -22,6 +23,9 @@ internal sealed class QueueCache(
     KvStreamOptions options, Serializer serializer, Func<long, long, Task<List<QueueEntry>>> load, Func<StreamBatch, Task> setAside)
     : IQueueCache
 {
+    /// <summary>Orleans does not report every handshake that fails. At a call a second, this is long after it has given up.</summary>
+    private const int HandshakeAdvances = 600;
+
     private readonly EntryCache _entries = new(options.CacheBytes);
     private readonly Dictionary<StreamId, StreamTrack> _tracks = [];
     private readonly HashSet<StreamCursor> _waiting = [];
@@ -29,10 +33,14 @@ internal sealed class QueueCache(
 
     /// <summary>For each stream that the agent is to look at, where a new consumer of it begins.</summary>
     private readonly Dictionary<StreamId, long> _news = [];
+    private readonly Dictionary<(StreamId Stream, Guid Subscription), (long From, long EndsAt)> _handshakes = [];
+
+    /// <summary>The checkpoint's streams that rewind, until the agent has heard of them.</summary>
+    private IReadOnlyList<StreamId> _inherited = [];
     private TaskCompletionSource _hasNews = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _loading = Task.CompletedTask;
     private (StreamId Stream, long Number)? _skipped;
-    private long _trimmedBefore;
+    private long _trimmedBefore, _advances;
 
     public Serializer Serializer => serializer;
 
@@ -43,13 +51,16 @@ internal sealed class QueueCache(
 
     public long Delivered { get; private set; }
 
+    /// <summary>How often the queue's own calls to the store have failed.</summary>
+    public long StoreFailures { get; set; }
+
     public Task HasNews => _hasNews.Task;
 
     private IEnumerable<StreamCursor> Cursors => _tracks.Values.SelectMany(static track => track.Cursors);
 
     public void Start(Checkpoint checkpoint)
     {
-        (Next, Delivered) = (checkpoint.Next, checkpoint.Next);
+        (Next, Delivered, _inherited) = (checkpoint.Next, checkpoint.Next, checkpoint.Rewinding);
         foreach (var stream in checkpoint.Rewinding) Wake(stream);
     }
 
@@ -82,24 +93,37 @@ internal sealed class QueueCache(
                 new StreamBatch(serializer) { StreamId = each.Key, SequenceToken = new EventSequenceTokenV2(each.Value) }),
         ];
         _news.Clear();
+        _inherited = [];
         if (_hasNews.Task.IsCompleted) _hasNews = new(TaskCreationOptions.RunContinuationsAsynchronously);
         return news;
     }
+
+    /// <summary>The agent has no cursor for a new subscriber until that has answered.</summary>
+    public void BeginHandshake(StreamId stream, Guid subscription) =>
+        _handshakes[(stream, subscription)] = (FirstNewOf(stream), _advances + HandshakeAdvances);
+
+    public void EndHandshake(StreamId stream, Guid subscription) => _handshakes.Remove((stream, subscription));
 
     /// <summary>Raises <see cref="Delivered"/>. Mind invariant 3.</summary>
     /// <returns>When the oldest undelivered entry was sent, and the streams that have a consumer further behind.</returns>
     public (DateTimeOffset? OldestSentAt, List<StreamId> Rewinding) Advance()
     {
         _settingAside.RemoveAll(static each => each.Storing.IsCompletedSuccessfully);
-        var held = _settingAside.Select(static each => each.Number).Concat(_news.Values.Select(static at => at / QueueEntry.MaxSends));
-        var (lowest, oldest, rewinding) = (held.Append(Next).Min(), (DateTimeOffset?)null, new List<StreamId>());
+        _advances++;
+        foreach (var failed in _handshakes.Where(each => each.Value.EndsAt < _advances).ToList()) _handshakes.Remove(failed.Key);
+        var lowest = _settingAside.Select(static each => each.Number)
+            .Concat(_news.Values.Select(static at => at / QueueEntry.MaxSends))
+            .Concat(_handshakes.Values.Select(static each => each.From))
+            .Append(Next).Min();
+        var (oldest, rewinding) = ((DateTimeOffset?)null, _inherited.ToList());
         foreach (var cursor in Cursors)
         {
             if (cursor.Needed is not { } needed) continue;
             // After some errors the agent leaves a cursor alone until its stream has news.
             Wake(cursor.Track.Stream);
             if (needed < Delivered) rewinding.Add(cursor.Track.Stream);
-            else (lowest, oldest) = (Math.Min(lowest, needed), oldest is null || cursor.SentAt < oldest ? cursor.SentAt : oldest);
+            if (cursor.Held is { } held)
+                (lowest, oldest) = (Math.Min(lowest, held), oldest is null || cursor.SentAt < oldest ? cursor.SentAt : oldest);
         }
 
         Delivered = Math.Max(Delivered, lowest);
@@ -112,7 +136,10 @@ internal sealed class QueueCache(
     /// <summary>The cursor's entry. If that is not at hand, its stream is woken once it is.</summary>
     public QueueEntry? FindOrLoad(StreamCursor cursor)
     {
-        var entry = cursor.Number < _trimmedBefore ? QueueEntry.Missing(cursor.Number, _trimmedBefore) : _entries.Find(cursor.Number);
+        // A cursor that replaces another must find the send that it is to skip, or the agent would replace it for ever.
+        var entry = cursor.Number < _trimmedBefore
+            ? QueueEntry.Missing(cursor.Number, _trimmedBefore)
+            : _entries.Find(cursor.Number) ?? cursor.Track.Cursors.Find(other => other.Entry?.Number == cursor.Number)?.Entry;
         if (entry is not null)
         {
             _waiting.Remove(cursor);
@@ -141,7 +168,10 @@ internal sealed class QueueCache(
     public void Remove(StreamCursor cursor)
     {
         _waiting.Remove(cursor);
-        if (cursor.Track.Cursors.Remove(cursor) && cursor.Track.Cursors.Count == 0) _tracks.Remove(cursor.Track.Stream);
+        if (!cursor.Track.Cursors.Remove(cursor) || cursor.Track.Cursors.Count > 0) return;
+        _tracks.Remove(cursor.Track.Stream);
+        // The agent may have forgotten a stream that only looked inactive. This has it find the consumers again.
+        if (cursor.Held is { } held) _news[cursor.Track.Stream] = QueueEntry.SequenceOf(Math.Min(held, FirstNewOf(cursor.Track.Stream)));
     }
 
     public IQueueCacheCursor GetCacheCursor(StreamId streamId, StreamSequenceToken? token) => CreateCursor(streamId, token switch
@@ -179,9 +209,16 @@ internal sealed class QueueCache(
         if (_skipped is { } skipped && skipped.Stream == stream) (start, tellsOfGap) = (TokenOf(skipped.Number), false);
         _skipped = null;
         if (!_tracks.TryGetValue(stream, out var track)) _tracks[stream] = track = new StreamTrack(stream, Next);
-        track.Cursors.Add(new StreamCursor(this, track, start, tellsOfGap));
+        var firstNew = start.SequenceNumber >= QueueEntry.SequenceOf(Delivered) ? Delivered : track.Cursors
+            .Select(static other => other.Held ?? long.MaxValue)
+            .Concat(_handshakes.Where(each => each.Key.Stream == stream).Select(static each => each.Value.From))
+            .Append(FirstNewOf(stream)).Min();
+        track.Cursors.Add(new StreamCursor(this, track, start, firstNew, tellsOfGap));
         return track.Cursors[^1];
     }
+
+    /// <summary>The first entry that may have a send of the stream of which the agent has not heard.</summary>
+    private long FirstNewOf(StreamId stream) => _news.TryGetValue(stream, out var at) ? at / QueueEntry.MaxSends : Next;
 
     /// <summary>Goes through the waiting cursors in ascending order, and then begins again. So neighbors share a page.</summary>
     private async Task LoadAsync()

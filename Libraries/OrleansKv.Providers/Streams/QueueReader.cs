@@ -44,6 +44,8 @@ internal sealed class QueueReader : IQueueAdapterReceiver
 
     public int Number => _store.Number;
 
+    public CancellationToken Stopping => _stop.Token;
+
     /// <summary>On any thread.</summary>
     public QueueLag Lag => _lag;
 
@@ -92,6 +94,7 @@ internal sealed class QueueReader : IQueueAdapterReceiver
         {
             _saved = await InsistAsync(_store.ReadCheckpointAsync);
             _retention = new Retention(_options.Retention, _options.RetentionBytes, _saved.Segments);
+            _rewinding = [.. _saved.Rewinding];
             Cache.Start(_saved);
         }
 
@@ -121,13 +124,12 @@ internal sealed class QueueReader : IQueueAdapterReceiver
             _lag = new(Cache.Next - Cache.Delivered, first.SentAt);
     }
 
-    /// <summary>The checkpoint is one tick old, because the agent has no cursor for a new subscriber during their handshake.</summary>
     private void Tick()
     {
         _tick = Task.Delay(TickInterval, _time, CancellationToken.None);
         if (_saved is null) return;
-        if (_saving.IsCompleted) _saving = SaveAsync(Cache.Delivered);
         Advance();
+        if (_saving.IsCompleted) _saving = SaveAndTrimAsync(CheckpointAt(Cache.Delivered));
     }
 
     private void Advance()
@@ -139,26 +141,14 @@ internal sealed class QueueReader : IQueueAdapterReceiver
 
     private Checkpoint CheckpointAt(long next) => new(next, _retention.Segments, [.. _rewinding.Distinct().Take(MaxRewinding)]);
 
-    /// <summary>Only what lies below the stored checkpoint is trimmed. A trim that fails does not hold the checkpoint up.</summary>
-    private async Task SaveAsync(long next)
+    /// <summary>Only what lies below the stored checkpoint is trimmed. A full bucket refuses a new checkpoint, but takes a trim.</summary>
+    private async Task SaveAndTrimAsync(Checkpoint checkpoint)
     {
-        try
-        {
-            if (CheckpointAt(next) is var checkpoint && !checkpoint.IsSame(_saved!))
-            {
-                await Task.Run(() => _store.SaveAsync(checkpoint, _stop.Token), _stop.Token);
-                _saved = checkpoint;
-            }
-
-            if (_retention.FindExpired(next, _time.GetUtcNow()) is not { } before) return;
-            await Task.Run(() => _store.Log.TrimAsync(before, _stop.Token), _stop.Token);
-            _retention.Forget(before);
-            Cache.NoteTrim(before);
-        }
-        catch (Exception failure) when (!_stop.IsCancellationRequested)
-        {
-            _telemetry.Failed(failure);
-        }
+        if (!checkpoint.IsSame(_saved!) && await TryAsync(token => _store.SaveAsync(checkpoint, token))) _saved = checkpoint;
+        if (_retention.FindExpired(_saved!.Next, _time.GetUtcNow()) is not { } before) return;
+        if (!await TryAsync(token => _store.Log.TrimAsync(before, token))) return;
+        _retention.Forget(before);
+        Cache.NoteTrim(before);
     }
 
     private async Task SetAsideAsync(StreamId? stream, long sequence, ReadOnlyMemory<byte> data)
@@ -172,21 +162,28 @@ internal sealed class QueueReader : IQueueAdapterReceiver
         _telemetry.SetAside(Number, sequence);
     }
 
-    /// <summary>Repeats a call until it succeeds or the reader stops. It runs outside the agent's turns, which deliveries need.</summary>
+    /// <summary>Repeats a call until it succeeds or the reader stops.</summary>
     private async Task<T> InsistAsync<T>(Func<CancellationToken, Task<T>> call)
     {
-        for (var failures = 0; ; failures++)
-        {
-            try
-            {
-                return await Task.Run(() => call(_stop.Token), _stop.Token);
-            }
-            catch (Exception failure) when (!_stop.IsCancellationRequested)
-            {
-                _telemetry.Failed(failure);
-            }
-
+        T result = default!;
+        for (var failures = 0; !await TryAsync(async token => result = await call(token)); failures++)
             await Task.Delay(Pauses.Pause(failures), _time, _stop.Token);
+        return result;
+    }
+
+    /// <summary>Reports a failure. The call runs outside the agent's turns, which deliveries need.</summary>
+    private async Task<bool> TryAsync(Func<CancellationToken, Task> call)
+    {
+        try
+        {
+            await Task.Run(() => call(_stop.Token), _stop.Token);
+            return true;
+        }
+        catch (Exception failure) when (!_stop.IsCancellationRequested)
+        {
+            Cache.StoreFailures++;
+            _telemetry.Failed(failure);
+            return false;
         }
     }
 }

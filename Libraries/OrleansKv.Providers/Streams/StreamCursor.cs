@@ -10,21 +10,29 @@ namespace OrleansKv.Providers.Streams;
 /// <param name="cache">The queue.</param>
 /// <param name="track">The stream.</param>
 /// <param name="start">The first event that the consumer gets.</param>
+/// <param name="firstNew">The first entry that may have a send which the consumer has never had.</param>
 /// <param name="tellsOfGap">Whether the consumer hears of it if that has been trimmed.</param>
-internal sealed class StreamCursor(QueueCache cache, StreamTrack track, StreamSequenceToken start, bool tellsOfGap) : IQueueCacheCursor
+internal sealed class StreamCursor(QueueCache cache, StreamTrack track, StreamSequenceToken start, long firstNew, bool tellsOfGap)
+    : IQueueCacheCursor
 {
     private readonly List<StreamBatch> _current = [];
-    private QueueEntry? _entry;
     private int _place = (int)(start.SequenceNumber % QueueEntry.MaxSends);
     private bool _tellsOfGap = tellsOfGap, _hasMoved, _hasFailed;
+    private long _storeFailures;
 
     public StreamTrack Track => track;
 
     /// <summary>The entry that it stands at.</summary>
     public long Number { get; private set; } = start.SequenceNumber / QueueEntry.MaxSends;
 
+    /// <summary>That entry, once it is at hand.</summary>
+    public QueueEntry? Entry { get; private set; }
+
     /// <summary>The first entry that its consumer may still need; null if it has had all.</summary>
     public long? Needed => _current is [var first, ..] ? first.SequenceToken.SequenceNumber / QueueEntry.MaxSends : track.FirstFrom(Number);
+
+    /// <summary>The entry at which it holds the checkpoint; null for none.</summary>
+    public long? Held => Needed is { } needed && needed < cache.Delivered ? track.FirstFrom(Math.Max(firstNew, cache.Delivered)) : Needed;
 
     /// <summary>When the entry was sent that it has come to; null if it has had all.</summary>
     public DateTimeOffset? SentAt { get; private set; }
@@ -42,6 +50,15 @@ internal sealed class StreamCursor(QueueCache cache, StreamTrack track, StreamSe
     /// </exception>
     public QueueCacheCursorMoveResult MoveNextWithResult()
     {
+        // A consumer that uses the store fails with it, which is not the fault of the send.
+        var isRepeated = _hasFailed && _storeFailures != cache.StoreFailures && _current.Count > 0;
+        _storeFailures = cache.StoreFailures;
+        if (isRepeated)
+        {
+            _hasFailed = false;
+            return QueueCacheCursorMoveResult.Success;
+        }
+
         // Not at the failure itself: a silo that stops gives a delivery up too, and its successor must repeat that.
         if (_hasFailed) _current.ForEach(cache.SetAside);
         _current.Clear();
@@ -53,7 +70,7 @@ internal sealed class StreamCursor(QueueCache cache, StreamTrack track, StreamSe
     }
 
     /// <summary>Takes its entry from a page. The cache may drop that before the next move.</summary>
-    public bool TryTake(Dictionary<long, QueueEntry> page) => (_entry ??= page.GetValueOrDefault(Number)) is not null;
+    public bool TryTake(Dictionary<long, QueueEntry> page) => (Entry ??= page.GetValueOrDefault(Number)) is not null;
 
     public void RecordDeliveryFailure() => _hasFailed = true;
 
@@ -69,7 +86,7 @@ internal sealed class StreamCursor(QueueCache cache, StreamTrack track, StreamSe
         while (track.FirstFrom(Number) is { } number)
         {
             if (number > Number) MoveTo(number);
-            if ((_entry ??= cache.FindOrLoad(this)) is not { } entry) return null;
+            if ((Entry ??= cache.FindOrLoad(this)) is not { } entry) return null;
             if (entry.IsMissing && _tellsOfGap)
             {
                 if (mayThrow) throw cache.Skip(this, entry);
@@ -92,7 +109,7 @@ internal sealed class StreamCursor(QueueCache cache, StreamTrack track, StreamSe
         return null;
     }
 
-    private void MoveTo(long number) => (Number, _place, _entry) = (number, 0, null);
+    private void MoveTo(long number) => (Number, _place, Entry) = (number, 0, null);
 
     private StreamBatch BatchOf(Send send, long sequence) => new(cache.Serializer)
     {

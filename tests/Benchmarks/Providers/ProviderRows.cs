@@ -8,7 +8,7 @@ namespace OrleansKv.Benchmarks.Providers;
 internal sealed class ProviderRows(KvNodes kv, DirectoryInfo data, int seconds, CancellationToken token)
 {
     private const int Rounds = 3, JournalEvents = 1_000_000;
-    private const string Ours = "OrleansKv", Theirs = "ADO.NET", Full = "64 senders", Light = "200 events a second";
+    private const string Ours = "OrleansKv", Theirs = "ADO.NET", Full = "64 senders", Wide = "1,000 senders", Light = "200 events a second";
 
     /// <summary>Longer than the 30 seconds for which a reader waits at the store.</summary>
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(35);
@@ -31,14 +31,15 @@ internal sealed class ProviderRows(KvNodes kv, DirectoryInfo data, int seconds, 
 
         Console.WriteLine($"streams: 1,000 streams of events with 100 bytes; medians of {Rounds} interleaved rounds\n");
         Console.WriteLine("| load | provider | events/s | p50 ms | p99 ms |\n|---|---|---:|---:|---:|");
-        foreach (var (row, name) in runs.Select(static run => (run.Row, run.Provider)).Distinct().OrderBy(static each => each.Row != Full))
+        foreach (var (row, name) in runs.Select(static run => (run.Row, run.Provider)).Distinct().OrderBy(static each => each.Row))
         {
             Console.WriteLine(
                 $"| {row} | {name} | {Median(row, name, "rate"):N0} | {Median(row, name, "p50"):N1} | {Median(row, name, "p99"):N1} |");
         }
 
         Console.WriteLine();
-        var isMet = postgres is null || (Target.Judge("events a second, to ADO.NET's", Ratio(Full, "rate"), 2, isLeast: true)
+        var isMet = postgres is null || (Target.Judge("events a second of 64 senders, to ADO.NET's", Ratio(Full, "rate"), 2, isLeast: true)
+            & Target.Judge("events a second of 1,000 senders, to ADO.NET's", Ratio(Wide, "rate"), 2, isLeast: true)
             & Target.Judge("p50 under full load, to ADO.NET's", Ratio(Full, "p50"), 1, isLeast: false)
             & Target.Judge("p50 under light load, to ADO.NET's", Ratio(Light, "p50"), 1, isLeast: false));
         return isMet & await JudgeIdleAsync(ours);
@@ -46,6 +47,7 @@ internal sealed class ProviderRows(KvNodes kv, DirectoryInfo data, int seconds, 
         async Task MeasureAsync(string provider, Silo silo)
         {
             runs.Add((Full, provider, await PostAsync(silo, $"measure?senders=64&seconds={seconds}&pauseMs=0")));
+            runs.Add((Wide, provider, await PostAsync(silo, $"measure?senders=1000&seconds={seconds}&pauseMs=0")));
             runs.Add((Light, provider, await PostAsync(silo, $"measure?senders=20&seconds={seconds}&pauseMs=100")));
         }
 

@@ -56,6 +56,64 @@ public sealed class QueueCacheTests
     }
 
     [Fact]
+    public void A_subscriber_in_its_handshake_holds_the_checkpoint()
+    {
+        var cache = Start(new());
+        cache.BeginHandshake(StreamOf(1), Guid.Empty);
+        Append(cache, [1]);
+        Assert.Equal(1, AdvanceAfterNews(cache));
+        cache.EndHandshake(StreamOf(1), Guid.Empty);
+        Assert.Equal(2, AdvanceAfterNews(cache));
+    }
+
+    [Fact]
+    public void A_stream_that_the_agent_forgets_with_open_sends_is_announced_again()
+    {
+        var cache = Start(new());
+        var consumer = Subscribe(cache, stream: 1, from: 1);
+        Append(cache, [1]);
+        AdvanceAfterNews(cache);
+        consumer.Cursor.Dispose();
+        cache.Advance();
+        Assert.Equal((1, QueueEntry.SequenceOf(1)), (cache.Delivered, Assert.Single(cache.TakeNews()).SequenceToken.SequenceNumber));
+    }
+
+    [Fact]
+    public void A_cursor_that_replaces_another_finds_an_entry_that_is_larger_than_the_cache()
+    {
+        SynchronizationContext.SetSynchronizationContext(null);
+        var cache = Start(new() { CacheBytes = 1 });
+        Append(cache, [1]);
+        var first = Subscribe(cache, stream: 1, from: 1).Cursor;
+        Assert.False(Moves(first));
+        _answers.Dequeue()();
+        Assert.True(Moves(first));
+        Assert.True(Moves(Subscribe(cache, stream: 1, from: 1).Cursor));
+    }
+
+    [Fact]
+    public void A_delivery_that_fails_with_the_store_is_repeated_and_not_set_aside()
+    {
+        var cache = Start(new());
+        Append(cache, [1]);
+        var cursor = Subscribe(cache, stream: 1, from: 1).Cursor;
+        Moves(cursor);
+        cache.StoreFailures++;
+        cursor.RecordDeliveryFailure();
+        Assert.Equal((true, 0), (Moves(cursor), _answers.Count));
+        cursor.RecordDeliveryFailure();
+        Assert.Equal((false, 1), (Moves(cursor), _answers.Count));
+    }
+
+    [Fact]
+    public void A_new_reader_keeps_the_streams_that_rewind_until_the_agent_has_heard_of_them()
+    {
+        var cache = Start(new());
+        cache.Start(Checkpoint.First with { Rewinding = [StreamOf(1)] });
+        Assert.Equal([StreamOf(1)], cache.Advance().Rewinding);
+    }
+
+    [Fact]
     public void Bytes_of_another_form_are_an_unreadable_entry()
     {
         var bytes = QueueEntry.Write(DateTimeOffset.UnixEpoch, [new Send(StreamId.Create("n", "k"), 1, new byte[9], new byte[3])]);
@@ -67,7 +125,16 @@ public sealed class QueueCacheTests
 
     private static Consumer Subscribe(QueueCache cache, int stream, long from) => new(
         StreamOf(stream), from, cache.GetCacheCursor(StreamOf(stream), new EventSequenceTokenV2(QueueEntry.SequenceOf(from))),
-        IsLive: from >= cache.Delivered);
+        NewFrom: from >= cache.Delivered ? from : cache.Next);
+
+    private static bool Moves(IQueueCacheCursor cursor) => cursor.MoveNextWithResult().Kind == QueueCacheCursorMoveResultKind.Success;
+
+    private static long AdvanceAfterNews(QueueCache cache)
+    {
+        cache.TakeNews();
+        cache.Advance();
+        return cache.Delivered;
+    }
 
     private static void WakeAll(QueueCache cache, List<Consumer> consumers)
     {
@@ -104,9 +171,10 @@ public sealed class QueueCacheTests
     private void CheckAdvance(QueueCache cache, List<Consumer> consumers)
     {
         cache.Advance();
-        foreach (var consumer in consumers.Where(static each => each.IsLive))
+        foreach (var consumer in consumers)
         {
-            var open = SendsOf(consumer).Except(consumer.Done).Concat(consumer.Failed.Except(_setAside));
+            var open = SendsOf(consumer).Except(consumer.Done).Concat(consumer.Failed.Except(_setAside))
+                .Where(sequence => sequence >= QueueEntry.SequenceOf(consumer.NewFrom));
             Assert.All(open, sequence => Assert.True(sequence >= QueueEntry.SequenceOf(cache.Delivered)));
         }
     }
@@ -117,7 +185,7 @@ public sealed class QueueCacheTests
         where send.Item.Stream == consumer.Stream
         select QueueEntry.SequenceOf(entry.Number, send.Index);
 
-    private sealed record Consumer(StreamId Stream, long From, IQueueCacheCursor Cursor, bool IsLive)
+    private sealed record Consumer(StreamId Stream, long From, IQueueCacheCursor Cursor, long NewFrom)
     {
         private List<long> _delivering = [];
 
@@ -138,7 +206,7 @@ public sealed class QueueCacheTests
             }
 
             Done.AddRange(_delivering);
-            IsAwake = Cursor.MoveNextWithResult().Kind == QueueCacheCursorMoveResultKind.Success;
+            IsAwake = Moves(Cursor);
             var current = IsAwake ? Cursor.GetCurrent(out _) : null;
             List<IBatchContainer> batches = current is BatchContainerBatch many ? many.BatchContainers : current is null ? [] : [current];
             _delivering = batches.ConvertAll(static batch => batch.SequenceToken.SequenceNumber);

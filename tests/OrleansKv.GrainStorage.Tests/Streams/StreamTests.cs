@@ -200,6 +200,19 @@ public sealed class StreamTests(TableCluster store) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_queue_is_trimmed_although_its_checkpoint_is_refused()
+    {
+        await StartAsync(static options => options.Retention = TimeSpan.FromSeconds(4));
+        await ImplicitOf("a").OnNextAsync(0);
+        await AwaitCheckpointAsync("a", events: 1);
+        _app.Network.OnRequest = static request =>
+            request.RequestUri!.AbsolutePath.EndsWith("checkpoint", StringComparison.Ordinal) ? Network.Break() : Task.CompletedTask;
+        await ImplicitOf("a").OnNextAsync(1);
+        await AwaitTrimAsync(_app.Seen.Of<StreamSequenceToken>("a")[0]);
+        Assert.True(_app.HasLogged(6411));
+    }
+
+    [Fact]
     public async Task A_reader_waits_at_the_store_for_its_next_entry()
     {
         var reads = new ConcurrentQueue<string>();
