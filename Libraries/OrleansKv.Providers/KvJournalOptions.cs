@@ -30,6 +30,9 @@ public sealed class KvJournalOptions : IStorageProviderSerializerOptions
     /// <summary>Serializes events. Default the service with the provider's name, else the unnamed one (Orleans' JSON).</summary>
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
 
-    internal void Validate() =>
+    internal void Validate()
+    {
+        TableServices.CheckStartTimeout(nameof(KvJournalOptions), StartTimeout);
         TableServices.Check(SnapshotEvents is >= 0 and <= 1_000_000_000, nameof(KvJournalOptions), SnapshotEvents, "0 to 1,000,000,000");
+    }
 }

@@ -35,6 +35,7 @@ public sealed class KvStreamOptions
     internal void Validate()
     {
         const string options = nameof(KvStreamOptions);
+        TableServices.CheckStartTimeout(options, StartTimeout);
         TableServices.Check(Queues is >= 1 and <= 1_024, options, Queues, "1 to 1,024");
         TableServices.Check(Retention >= TimeSpan.FromSeconds(1) && Retention.TotalDays <= 3_650, options, Retention, "1 s to 3,650 days");
         TableServices.Check(RetentionBytes is >= 1 << 10 and <= 1L << 40, options, RetentionBytes, "1 KiB to 1 TiB");

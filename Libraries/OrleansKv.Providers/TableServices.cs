@@ -41,6 +41,9 @@ internal static class TableServices
         if (!holds) throw new OrleansConfigurationException($"{options}.{name} is {value}; it must be {bounds}.");
     }
 
+    public static void CheckStartTimeout(string options, TimeSpan timeout) =>
+        Check(timeout >= TimeSpan.Zero && timeout <= TimeSpan.FromDays(1), options, timeout, "0 to 1 day", "StartTimeout");
+
     /// <summary>The bucket of streams or journals. They follow clustering, so that the address of the store is given once.</summary>
     public static TableBucket PartitionedBucket(IServiceProvider provider, string options, string bucket, string? client, TimeSpan timeout)
     {
@@ -74,8 +77,7 @@ internal static class TableServices
         if (!RequestCheck.IsBucket(bucket))
             throw new OrleansConfigurationException($"{options}.Bucket is '{bucket}'; it must be 1 to 64 of A-Z a-z 0-9 . _ -.");
         BoundDurations.Warn(provider, (nameof(KvClusteringOptions.StartTimeout), timeout));
-        if (timeout < TimeSpan.Zero || timeout > TimeSpan.FromDays(1))
-            throw new OrleansConfigurationException($"{options}.StartTimeout is {timeout}; it must be 0 to 1 day.");
+        CheckStartTimeout(options, timeout);
         if (UsesOwnCluster(provider, clientName))
         {
             throw new OrleansConfigurationException(
