@@ -3,6 +3,7 @@ using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Listing;
 
 namespace OrleansKv.Client.Api.Objects;
 
@@ -20,7 +21,7 @@ internal readonly record struct ObjectQuery(
     private const string NoTtl = "none";
 
     /// <summary>What a read may carry.</summary>
-    public static readonly string[] OfRead = ["r", "timeout", "sloppy", "sibling", "field", "contains", "count"];
+    public static readonly string[] OfRead = ["r", "timeout", "sloppy", "sibling", "field", "contains", "count", "limit", "after"];
 
     /// <summary>What a put may carry.</summary>
     public static readonly string[] OfPut = ["w", "timeout", "sloppy", "ttl"];
@@ -43,7 +44,7 @@ internal readonly record struct ObjectQuery(
         var reader = new QueryReader(text);
         while (reader.Read(known, repeatable: "field")) query = query.With(reader.Name, reader.DecodeValue());
         return query is { Part: not null, Sibling: not null }
-            ? throw new BadInputException("sibling cannot be combined with field, contains or count.")
+            ? throw new BadInputException("sibling cannot be combined with field, contains, count, limit or after.")
             : query;
     }
 
@@ -80,6 +81,10 @@ internal readonly record struct ObjectQuery(
         "ttl" => throw new BadInputException($"ttl is '{value}'; it must be {NoTtl}, or {TtlText.Rule}."),
         "field" => this with { Part = PartSoFar with { Fields = PartSoFar.Fields.Add(value) } },
         "contains" => this with { Part = PartSoFar with { Element = value } },
+        "after" => this with { Part = PartSoFar with { After = value } },
+        "limit" when int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var limit) =>
+            this with { Part = PartSoFar with { Limit = limit } },
+        "limit" => throw new BadInputException($"limit is '{value}'; it must be a whole number from 1 to {ListLimits.MaxPage}."),
         "count" when value == "true" => this with { Part = PartSoFar with { IsCount = true } },
         "count" when value == "false" => this,
         "sloppy" when value is "true" or "false" => this with { Sloppy = value == "true" },

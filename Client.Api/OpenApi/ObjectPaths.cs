@@ -70,6 +70,12 @@ internal static class ObjectPaths
                 }),
                 OperationBuilder.InQuery("contains", DocumentSchemas.Text("Answers true or false: whether the set has this element.")),
                 OperationBuilder.InQuery("count", DocumentSchemas.Choice("Whether to answer with the size of the set.", "true", "false")),
+                OperationBuilder.InQuery("limit", new OpenApiSchema
+                {
+                    Type = JsonSchemaType.Integer,
+                    Description = "Answers with a page of at most so many elements or fields. An empty page is the end.",
+                }),
+                OperationBuilder.InQuery("after", DocumentSchemas.Text("The last element or field of the page before.")),
                 OperationBuilder.InHeader("If-None-Match", "Entity tags, or *: answer 304 when one of them is the present one."),
                 OperationBuilder.InHeader("Accept", "multipart/mixed to get siblings in that form."),
             ],

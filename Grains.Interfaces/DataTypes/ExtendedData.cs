@@ -13,6 +13,10 @@ internal interface IExtendedDataGrain : IGrainWithIntegerKey
     /// <summary>Reads a part of a set or a map, as JSON.</summary>
     [Alias("GetPart"), AllowClients(AccessNeed.Read)]
     ValueTask<GetResult> GetPartAsync(GetRequest request, DataPart part, CancellationToken cancellationToken);
+
+    /// <summary>Reads a page. It has a method of its own, so that a node that knows no pages fails instead of sending all.</summary>
+    [Alias("GetPage"), AllowClients(AccessNeed.Read)]
+    ValueTask<GetResult> GetPageAsync(GetRequest request, DataPart part, CancellationToken cancellationToken);
 }
 
 /// <summary>What to read of a set or a map.</summary>
@@ -23,7 +27,18 @@ internal interface IExtendedDataGrain : IGrainWithIntegerKey
 internal sealed record DataPart(
     [property: Id(0)] ImmutableArray<string> Fields,
     [property: Id(1)] string? Element = null,
-    [property: Id(2)] bool IsCount = false);
+    [property: Id(2)] bool IsCount = false)
+{
+    /// <summary>Asks for a page with at most so many elements or fields.</summary>
+    [Id(3)]
+    public int? Limit { get; init; }
+
+    /// <summary>Asks for the page that follows this element or field.</summary>
+    [Id(4)]
+    public string? After { get; init; }
+
+    public bool IsPage => Limit is not null || After is not null;
+}
 
 /// <summary>Sends requests by the interface that they need.</summary>
 internal static class DataCalls
@@ -35,5 +50,7 @@ internal static class DataCalls
 
     public static ValueTask<GetResult> ReadPartAsync(
         this IDataGrain grain, GetRequest request, DataPart part, CancellationToken cancellationToken) =>
-        grain.AsReference<IExtendedDataGrain>().GetPartAsync(request, part, cancellationToken);
+        part.IsPage
+            ? grain.AsReference<IExtendedDataGrain>().GetPageAsync(request, part, cancellationToken)
+            : grain.AsReference<IExtendedDataGrain>().GetPartAsync(request, part, cancellationToken);
 }

@@ -38,6 +38,9 @@ internal sealed class DataGrain(Peers peers, RequestRunner runner, LinearizableR
             KvOperation.Get, this, (request, part), 0, static (self, read) => self.GetPartCoreAsync(read.request, read.part),
             static (self, error) => self.RefusalOf(error), static result => result.Error, cancellationToken);
 
+    ValueTask<GetResult> IExtendedDataGrain.GetPageAsync(GetRequest request, DataPart part, CancellationToken cancellationToken) =>
+        ((IExtendedDataGrain)this).GetPartAsync(request, part, cancellationToken);
+
     /// <summary>A key of a value that has cells stands before a NUL in their names.</summary>
     internal static RequestError? CheckKey(ObjectKey key) => RequestRules.Check(key)
         ?? (!key.Key.Contains(CellNames.End) ? null
@@ -97,6 +100,8 @@ internal sealed class DataGrain(Peers peers, RequestRunner runner, LinearizableR
     {
         var (refusal, target) = await PrepareAsync(request.Key, request.R, null, request.Timeout, request.Sloppy);
         refusal ??= PartReads.Check(target!.Bucket.Type, part);
+        if (part.IsPage && peers.Level < FeatureLevel.PeerProof)
+            refusal ??= RequestRules.Invalid($"Pages of a set or a map need feature level {FeatureLevel.PeerProof}. Upgrade all nodes.");
         return values.ResultOf(refusal is null ? await parts.ReadAsync(target!, part) : (refusal, null));
     }
 

@@ -125,7 +125,12 @@ internal sealed class RequestRunner(
         }
         if (key.Key != AnyKey) peers.NoteRequest(key, bucket);
         var kindVersion = peers.Catalog.KindVersionFor(key.Bucket, bucket.N);
-        var target = new DataTarget(key, bucket, isSloppy, deadline) { KindVersion = kindVersion, NeedsWitnesses = true };
+        var target = new DataTarget(key, bucket, isSloppy, deadline)
+        {
+            KindVersion = kindVersion,
+            NeedsWitnesses = true,
+            MayBeExtended = timeout is null && notAfter is null,
+        };
         return adds is { } bytes && bucket.QuotaBytes is { } quota ? await quotas.AdmitAsync(target, quota, bytes) : (null, target);
     }
 

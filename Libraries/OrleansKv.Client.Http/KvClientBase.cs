@@ -50,7 +50,7 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
     {
         options ??= new KvGetOptions();
         var name = RequestCheck.Key(bucket, key);
-        if (options.IsPartial) RequestCheck.Part([.. options.Field ?? [], options.Element ?? ""]);
+        if (options.IsPartial) RequestCheck.Part([.. options.Field ?? [], options.Element ?? options.After ?? ""]);
         var sent = options with { Timeout = RequestCheck.Timeout(options.Timeout) };
         var result = await _runner.RunAsync(
             new Call("get", name, sent.Timeout, IsWrite: false, MayRepeat: true) { IsTimed = true },

@@ -35,10 +35,16 @@ public sealed record KvGetOptions
     /// <summary>Asks only for the size of the set.</summary>
     internal bool IsCount { get; init; }
 
+    /// <summary>Asks for a page with at most so many elements or fields.</summary>
+    internal int? Limit { get; init; }
+
+    /// <summary>Asks for the page that follows this element or field.</summary>
+    internal string? After { get; init; }
+
     /// <summary>Other reads are being sent with it.</summary>
     internal bool IsOneOfMany { get; init; }
 
-    internal bool IsPartial => Field is { Count: > 0 } || Element is not null || IsCount;
+    internal bool IsPartial => Field is { Count: > 0 } || Element is not null || IsCount || Limit is not null || After is not null;
 }
 
 /// <summary>How to write.</summary>

@@ -21,8 +21,10 @@ internal static class GetCommand
         };
         var contains = Symbols.Value<string?>("--contains", "ELEMENT", "Writes true or false: whether the set has this element.");
         var count = new Option<bool>("--count") { Description = "Writes how many elements the set has." };
+        var limit = Symbols.Value<int?>("--limit", "COUNT", "Writes a page of at most so many of the set's elements or the map's fields.");
+        var after = Symbols.Value<string?>("--after", "NAME", "Writes the page that follows this element or field.");
         var command = DataCommand.Create(
-            "get", "Reads a value.", [bucket, key, file, sibling, field, contains, count, raw, json], console,
+            "get", "Reads a value.", [bucket, key, file, sibling, field, contains, count, limit, after, raw, json], console,
             async (parsed, cluster, cancellationToken) =>
         {
             var (name, id) = (parsed.GetValue(key)!, parsed.GetValue(sibling));
@@ -31,6 +33,8 @@ internal static class GetCommand
                 Field = parsed.GetValue(field),
                 Element = parsed.GetValue(contains),
                 IsCount = parsed.GetValue(count),
+                Limit = parsed.GetValue(limit),
+                After = parsed.GetValue(after),
             };
             var read = await cluster.Client.GetAsync(parsed.GetValue(bucket)!, name, part, cancellationToken);
             if (id is not null) read = read with { Siblings = [Siblings.Find(read.Siblings, id)] };

@@ -22,8 +22,11 @@ internal readonly record struct FoundCell(ShownCell Cell, bool IsSame, bool IsAt
 /// <param name="prefix">What the paths begin with; empty: all of the value.</param>
 /// <param name="withContent">Whether what readers see of the cells is wanted, and not only their digests.</param>
 /// <param name="size">The most cells that a replica lists at once.</param>
-internal sealed class CellPages(Peers peers, DataTarget target, string prefix, bool withContent, int size = int.MaxValue)
+internal sealed class CellPages(Peers peers, DataTarget target, string prefix, bool withContent, int size = CellPages.UsualSize)
 {
+    /// <summary>A replica reads so many cells well within the time of a call.</summary>
+    public const int UsualSize = 2_048;
+
     private static readonly PageMerge<ShownCell> Merge = new(static cell => cell.Path, static (a, b) => a.IsSameAs(b), IsBetter);
 
     private readonly string _cells = CellNames.PrefixOf(target.Key.Key) + prefix;
@@ -75,10 +78,11 @@ internal sealed class CellPages(Peers peers, DataTarget target, string prefix, b
 
     private async Task<RequestError?> AskAsync(bool isCount)
     {
+        var deadline = (Replicas is null ? target : target.ForNextStep(peers)).Deadline;
         for (var pause = QuorumRead.Retry.First; ; pause = QuorumRead.Retry.After(pause))
         {
             var range = target.RangeIn(peers.Replicas.Ring);
-            var replicas = Replicas = new RangeReplicas(peers, range, target.Bucket.N, target.R, target.IsSloppy, target.Deadline)
+            var replicas = Replicas = new RangeReplicas(peers, range, target.Bucket.N, target.R, target.IsSloppy, deadline)
             {
                 NeedsWitnesses = target.NeedsWitnesses,
             };

@@ -38,6 +38,9 @@ internal sealed class CellRead(QuorumReader reader, DataTarget target, int maxBy
     /// </summary>
     public List<string> Leftovers { get; } = [];
 
+    /// <summary>Reads only the first of a set's elements or a map's fields; null: all.</summary>
+    public ItemPage? Page { get; init; }
+
     /// <summary>How long the cells live that were read.</summary>
     public Lifetime Lifetime { get; private set; } = Lifetime.OfNothing;
 
@@ -57,10 +60,17 @@ internal sealed class CellRead(QuorumReader reader, DataTarget target, int maxBy
                 _found[cell.Path] = cell;
                 if (!isSame) _open.Add(cell.Path);
                 bytes += cell.Bytes;
+                Page?.Add(cell.Path);
             }
 
-            if (isOnePage) break;
+            if (isOnePage || Page?.IsFull(bytes) == true) break;
             if (bytes > maxBytes) return (TooLarge, _cells);
+        }
+
+        foreach (var path in Page?.Cut(_found.Keys, pages.IsLast) ?? [])
+        {
+            _found.Remove(path);
+            _open.Remove(path);
         }
 
         written ??= ImmutableDictionary<string, VersionSet>.Empty;
@@ -83,7 +93,7 @@ internal sealed class CellRead(QuorumReader reader, DataTarget target, int maxBy
     private RequestError TooLarge =>
         new(
             KvErrorCode.ValueTooLarge,
-            $"The value has more than {maxBytes} bytes, which is the most that is read at once. Remove a part of it.");
+            $"The value has more than {maxBytes} bytes, which is the most that is read at once. Read it in pages, with limit.");
 
     /// <summary>Finds out which cells the replicas know otherwise than the request has written them.</summary>
     private void Compare(IReadOnlyDictionary<string, VersionSet> written)
@@ -117,8 +127,8 @@ internal sealed class CellRead(QuorumReader reader, DataTarget target, int maxBy
             .Where(path => _open.Count <= ReadsAtOnce || (_found.TryGetValue(path, out var cell) && cell.Digest == 0)).ToList();
         foreach (var some in alone.Chunk(ReadsAtOnce))
         {
-            var reads = await Task.WhenAll(some.Select(
-                path => reader.ReadAsync(target with { Key = target.CellAt(path) })));
+            var step = target.ForNextStep(reader.Peers);
+            var reads = await Task.WhenAll(some.Select(path => reader.ReadAsync(step with { Key = target.CellAt(path) })));
             if (Array.FindIndex(reads, static read => read.Error is { IsLost: true }) is >= 0 and var lost) return Damaged(some[lost]);
             if (reads.FirstOrDefault(static read => read.Error is not null).Error is { } error) return error;
             for (var i = 0; i < some.Length; i++) _sets[some[i]] = reads[i].Set!;

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Coordination.Reads;
 using OrleansKv.Coordination.Writes;
+using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Coordination.DataTypes;
 
@@ -14,6 +15,15 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
 {
     /// <summary>So many cells are written at once for one request.</summary>
     private const int WritesAtOnce = 32;
+
+    /// <summary>So many noted cells are removed at once. They share messages and syncs.</summary>
+    private const int RemovalsAtOnce = 512;
+
+    /// <summary>Names come from a replica's index alone, so their pages can be long.</summary>
+    private const int NamesAtOnce = 16_384;
+
+    /// <summary>A removal notes so many cells for later, which bounds its memory. It removes any others as it lists them.</summary>
+    private const int MaxNoted = 250_000;
 
     /// <summary>So many cells are tidied up after one read.</summary>
     private const int MaxTidied = 8;
@@ -100,7 +110,7 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
     private async Task<(RequestError? Error, DataValue? Value)> ReadAfterAsync(
         DataTarget target, Dictionary<string, VersionSet>? written, long window)
     {
-        var (error, value) = await ReadAsync(target.WithReadsOfWrite(), written, window);
+        var (error, value) = await ReadAsync(target.ForNextStep(peers).WithReadsOfWrite(), written, window);
         if (error is null) return (null, value);
         var detail = $"The change was made, but the value could not be read after it. {error.Detail}";
         return (error with { Code = KvErrorCode.PartlyDone, Detail = detail }, null);
@@ -122,7 +132,9 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
     /// retry. Only a removal of all that it finds needs the entry then.
     /// </summary>
     private async Task<RequestError?> CompleteAsync(DataTarget target, OperationId id, bool hasRemoved) =>
-        id.Fingerprint != 0 || (hasRemoved && WriteIds.AreHonored(peers)) ? await _ledger.AddAsync(target, id) : null;
+        id.Fingerprint != 0 || (hasRemoved && WriteIds.AreHonored(peers))
+            ? await _ledger.AddAsync(target.ForNextStep(peers), id)
+            : null;
 
     /// <summary>The failure of a request that has changed something: clients must not take it for one that has changed nothing.</summary>
     private static RequestError After(RequestError error, int changes) => changes == 0 ? error : error with
@@ -155,25 +167,50 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
     }
 
     /// <summary>
-    /// Removes all cells whose paths begin with a prefix, some after the others: a request that runs out of time has less to do when it is
-    /// sent again.
+    /// Removes all cells whose paths begin with a prefix. A request that runs out of time has less to do when it is sent again. Only what
+    /// it has seen before its first deadline is removed, so an attempt that its client has given up takes no later write.
     /// </summary>
     public async Task<(RequestError? Error, int Done)> RemoveAsync(
         DataTarget target, string prefix, ulong id, Dictionary<string, VersionSet>? written)
     {
-        var (reads, done) = (WithReadsOfRemoval(target), 0);
+        var (reads, done) = (WithReadsOfRemoval(target) with { MayBeExtended = false }, 0);
         var removal = new CellOperation(CellOperationKind.Remove, id, 0, []);
         var shares = new SortedSet<string>(StringComparer.Ordinal);
-        var failure = await RemoveEachAsync(new(peers, reads, prefix, withContent: false), static (_, _) => true);
+        var noted = new List<(string Path, uint Digest)>();
+        var failure = await RemoveEachAsync(new(peers, reads, prefix, withContent: false, NamesAtOnce), (found, _) => !TryNote(found));
         // An earlier attempt may have left a tombstone on fewer than W disks, while a replica that was not asked still has the cell.
         if (failure is null && target.W.Count > 1)
         {
             failure = await RemoveEachAsync(
-                new(peers, reads, prefix, withContent: false) { WithEnded = true },
+                new(peers, reads, prefix, withContent: false, NamesAtOnce) { WithEnded = true },
                 (found, answers) => !found.IsSame || found.Copies < Math.Min(target.W.Count, answers));
         }
 
-        return (failure ?? await _removedShares.TellFirstCellsAsync(reads, shares), done);
+        failure ??= await _removedShares.TellFirstCellsAsync(reads, shares);
+        foreach (var some in noted.Chunk(RemovalsAtOnce).TakeWhile(_ => failure is null))
+        {
+            var step = target.ForNextStep(peers);
+            var outcomes = await Task.WhenAll(
+                some.Select(cell => RemoveAsync(step, step.CellAt(cell.Path), removal, cell.Digest, target.Deadline)));
+            foreach (var ((path, _), outcome) in some.Zip(outcomes))
+            {
+                failure ??= outcome.Error;
+                if (outcome.Set is null) continue;
+                done++;
+                if (written is not null) written[path] = outcome.Set;
+            }
+        }
+
+        return (failure, done);
+
+        // All is listed first, and removed afterwards. Counters are not, because their first cells must hear of the shares.
+        bool TryNote(FoundCell found)
+        {
+            var isNoted = found.IsSame && noted.Count < MaxNoted
+                && CellNames.TypeOf(CellNames.End + found.Cell.Path) != DataType.Counter;
+            if (isNoted) noted.Add((found.Cell.Path, found.Cell.Digest));
+            return isNoted;
+        }
 
         async Task<RequestError?> RemoveEachAsync(CellPages pages, Func<FoundCell, int, bool> isDue)
         {
@@ -241,13 +278,14 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
         var (path, operation, digest) = write;
         if (operation.Kind == CellOperationKind.Increment) return await IncrementAsync(target, path, operation);
         var outcome = operation.Kind == CellOperationKind.Remove
-            ? await RemoveAsync(target, target.CellAt(path), operation, digest)
+            ? await RemoveAsync(target, target.CellAt(path), operation, digest, target.Deadline)
             : await WriteAsync(target, target.CellAt(path), operation, known: null);
         return (path, outcome.Error, outcome.Set);
     }
 
-    /// <summary>Removes what a read quorum knows of a cell.</summary>
-    private async Task<WriteOutcome> RemoveAsync(DataTarget target, ObjectKey cell, CellOperation removal, uint? digest)
+    /// <summary>Removes what a read quorum knows of a cell. From a given time on, a cell that has changed since its digest stays.</summary>
+    private async Task<WriteOutcome> RemoveAsync(
+        DataTarget target, ObjectKey cell, CellOperation removal, uint? digest, DateTimeOffset seenBy)
     {
         if (digest is not null)
         {
@@ -259,6 +297,9 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
         var (error, known) = await ReadAsync(WithReadsOfRemoval(target), cell);
         if (error is { IsLost: true }) return await WriteAsync(target, cell, removal, known: null);
         if (error is not null) return new WriteOutcome(error);
+        if (digest is not null && peers.Time.GetUtcNow() > seenBy && CellExpiry.EndOf(known!) > Now
+            && RecordCodec.DigestOf(target.RangeIn(peers.Replicas.Ring), cell, known!) != digest)
+            return default;
         // A removed cell is written again: that removal may be an attempt that reached fewer than W replicas.
         var hasExpired = CellExpiry.EndOf(known!) is > 0 and var end && end <= Now;
         return known!.IsNothing || hasExpired ? default : await WriteAsync(target, cell, removal, known);

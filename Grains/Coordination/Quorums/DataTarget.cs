@@ -9,6 +9,9 @@ namespace OrleansKv.Coordination.Quorums;
 /// <param name="Deadline">When the request must be answered.</param>
 internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool IsSloppy, DateTimeOffset Deadline)
 {
+    /// <summary>For all steps of a request together. Orleans waits 30 seconds for an answer.</summary>
+    private static readonly TimeSpan LongestExtended = TimeSpan.FromSeconds(25);
+
     public bool IsLinearizable => Bucket.Consistency == Consistency.Linearizable;
 
     /// <summary>See <see cref="NodeCatalog.KindVersionOf"/>; null for background work.</summary>
@@ -23,6 +26,9 @@ internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool I
     /// <summary>Whether "no value" is an answer to a client, which replicas that may have forgotten cannot give.</summary>
     public bool NeedsWitnesses { get; init; }
 
+    /// <summary>The request has named no time-out, so work on a large value may go on while it makes progress.</summary>
+    public bool MayBeExtended { get; init; }
+
     public bool IsPlain => !IsLinearizable && Bucket.Type is null;
 
     public UInt128 Position() => KeySpace.PositionOf(Key, Bucket.PartitionBy);
@@ -34,6 +40,15 @@ internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool I
 
     /// <summary>How many replicas a write needs.</summary>
     public NeededReplicas W => NeededReplicas.Of(Bucket.W, Bucket.N);
+
+    /// <summary>For a step after one that has succeeded.</summary>
+    public DataTarget ForNextStep(Peers peers)
+    {
+        var step = peers.Options.RequestTimeout;
+        if (!MayBeExtended || step >= LongestExtended) return this;
+        var (now, lastStart) = (peers.Time.GetUtcNow(), Deadline - step + (LongestExtended - step));
+        return this with { Deadline = (now < lastStart ? now : lastStart) + step, MayBeExtended = false };
+    }
 
     /// <summary>For a write without a condition: what a local one reads stays in the zone too, unless the bucket reads all.</summary>
     public DataTarget WithReadsOfWrite() =>

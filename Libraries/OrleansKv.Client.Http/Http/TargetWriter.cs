@@ -41,6 +41,10 @@ internal static class TargetWriter
             Add("contains", Uri.EscapeDataString(element));
         if (part is { IsCount: true })
             Add("count", "true");
+        if (part?.Limit is { } limit)
+            Add("limit", limit.ToString(CultureInfo.InvariantCulture));
+        if (part?.After is { } after)
+            Add("after", Uri.EscapeDataString(after));
         return new Uri(target.ToString(), AsWritten);
     }
 

@@ -35,7 +35,9 @@ internal sealed partial class OrleansTransport(
     public async Task<KvGetResult> GetAsync(string address, ObjectKey key, KvGetOptions options, CancellationToken cancellationToken)
     {
         var request = new GetRequest(key, options.R, options.Timeout, options.Sloppy);
-        var part = options.IsPartial ? new DataPart([.. options.Field ?? []], options.Element, options.IsCount) : null;
+        var part = options.IsPartial
+            ? new DataPart([.. options.Field ?? []], options.Element, options.IsCount) { Limit = options.Limit, After = options.After }
+            : null;
         var result = await (part is null
             ? CallAsync<ICoordinatorGrain, GetResult>(address, grain => grain.GetAsync(request, cancellationToken), cancellationToken)
             : CallAsync<IDataGrain, GetResult>(

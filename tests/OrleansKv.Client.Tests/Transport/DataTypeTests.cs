@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using OrleansKv.Client.Fixtures;
 using OrleansKv.DataTypes;
 
@@ -176,6 +177,37 @@ public sealed class DataTypeTests(ClientCluster cluster) : IClassFixture<ClientC
         Assert.Equal((2, true), (await client.CountAsync(_bucket, "k", tags), await client.ContainsAsync(_bucket, "k", "y", tags)));
         await RefusedAsync("for a set", () => client.CountAsync(_bucket, "k"));
         await RefusedAsync("NUL", () => client.GetFieldAsync(_bucket, "k", "ab\0mtags"));
+    }
+
+    [Theory]
+    [MemberData(nameof(Ways))]
+    public async Task A_set_is_read_in_pages_and_deleted_whole(Way way)
+    {
+        await using var client = await ClientOfAsync(way, KvDataType.Set);
+        Assert.Empty(await client.ListElementsAsync(_bucket, "k").ToListAsync());
+        string[] elements = ["", "\u0001", "\uFFFD", "😀", .. Enumerable.Range(0, 4_500).Select(static i => $"a+b &{i}")];
+        foreach (var some in elements.Chunk(1_000)) await client.AddAsync(_bucket, "k", some);
+        Assert.Equal(elements.Order(StringComparer.Ordinal), await client.ListElementsAsync(_bucket, "k").ToListAsync());
+        await RefusedAsync("is a set", async () => await client.ListFieldsAsync(_bucket, "k").ToListAsync());
+        await RefusedAsync("no type", async () => await client.ListElementsAsync("plain", "k").ToListAsync());
+        await RefusedAsync("limit must be", () => client.GetAsync(_bucket, "k", new() { Limit = 0 }));
+        await client.DeleteAsync(_bucket, "k");
+        Assert.Equal(0, await client.CountAsync(_bucket, "k"));
+    }
+
+    [Theory]
+    [MemberData(nameof(Ways))]
+    public async Task A_page_of_a_map_has_whole_fields(Way way)
+    {
+        await using var client = await ClientOfAsync(way, KvDataType.Map);
+        string[] tags = [.. Enumerable.Range(1_000, 600).Select(static i => $"{i}")];
+        await client.UpdateMapAsync(_bucket, "k", map => map.Increment("a", 5).Add("a\u0001", tags).Increment("b", 1));
+        var page = await client.GetAsync(_bucket, "k", new() { Limit = 1, After = "a" });
+        Assert.Equal(("a\u0001", 600), JsonSerializer.Deserialize<Dictionary<string, string[]>>(page.Value!.Bytes.Span)!
+            .Select(static field => (field.Key, field.Value.Length)).Single());
+        Assert.Equal(["a", "a\u0001", "b"], await client.ListFieldsAsync(_bucket, "k").Select(static field => field.Key).ToListAsync());
+        Assert.Equal(tags, await client.ListElementsAsync(_bucket, "k", new() { Field = ["a\u0001"] }).ToListAsync());
+        Assert.Empty(await client.ListFieldsAsync(_bucket, "k", new() { Field = ["missing"] }).ToListAsync());
     }
 
     private static async Task RefusedAsync(string reason, Func<Task> call)
