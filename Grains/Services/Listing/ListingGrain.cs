@@ -32,8 +32,15 @@ internal sealed class KeyListing(IGrainFactory grains, PartitionListing partitio
         return new NamePage(page.Error, [.. page.Keys.Select(static listed => listed.Key)], page.Next);
     }
 
-    public async Task<ValuePage> ListAsync(KeyListRequest request, bool withValues, CancellationToken cancellationToken) =>
-        await partitions.TakesAsync(request)
-            ? await partitions.ListAsync(request, withValues, cancellationToken)
-            : await grains.GetGrain<IClusterListingGrain>(0).ListKeysAsync(request, withValues, cancellationToken);
+    public async Task<ValuePage> ListAsync(KeyListRequest request, bool withValues, CancellationToken cancellationToken)
+    {
+        if (!await partitions.TakesAsync(request))
+        {
+            var page = await grains.GetGrain<IClusterListingGrain>(0).ListKeysAsync(request, withValues, cancellationToken);
+            // The node may have learned the bucket only meanwhile. That page has neither the order nor the guarantees of a partition's.
+            if (!partitions.IsKnownAsPartition(request)) return page;
+        }
+
+        return await partitions.ListAsync(request, withValues, cancellationToken);
+    }
 }

@@ -29,6 +29,10 @@ internal sealed class PartitionListing(
             && (await buckets.FindTrustedAsync(request.Bucket, runner.DeadlineOf(null))).Properties is { } bucket
             && IsInPartition(request, bucket));
 
+    /// <summary>By what the node knows now.</summary>
+    public bool IsKnownAsPartition(KeyListRequest request) =>
+        RequestRules.CheckBucket(request.Bucket) is null && IsInPartition(request, buckets.PropertiesOf(request.Bucket));
+
     public ValueTask<ValuePage> ListAsync(KeyListRequest request, bool withValues, CancellationToken cancellationToken) =>
         runner.MeasureAsync(
             KvOperation.Range, this, (request, withValues), 0, static (self, read) => self.ReadAsync(read.request, read.withValues),
