@@ -90,10 +90,11 @@ internal sealed class CellRead(QuorumReader reader, DataTarget target, int maxBy
         return (ShowOpen(), _cells);
     }
 
-    private RequestError TooLarge =>
-        new(
-            KvErrorCode.ValueTooLarge,
-            $"The value has more than {maxBytes} bytes, which is the most that is read at once. Read it in pages, with limit.");
+    private RequestError TooLarge => new(
+        KvErrorCode.ValueTooLarge,
+        Page is null
+            ? $"The value has more than {maxBytes} bytes, which is the most that is read at once. Read it in pages, with limit."
+            : $"The field '{Page.First}' has more than {maxBytes} bytes. Read its own pages, with field, and pass it with after.");
 
     /// <summary>Finds out which cells the replicas know otherwise than the request has written them.</summary>
     private void Compare(IReadOnlyDictionary<string, VersionSet> written)

@@ -151,7 +151,7 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
     private async Task TidyAsync(DataTarget target, string path)
     {
         if (!reader.Repair.HasRoom()) return;
-        var later = target with { Deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout };
+        var later = target.Within(peers.Options.RequestTimeout, peers.Time);
         var cell = later.CellAt(path);
         var (error, known) = await ReadAsync(later, cell);
         if (error is null) await WriteAsync(later, cell, new CellOperation(CellOperationKind.Join, ids.Next(), 0, []), known);
@@ -176,7 +176,7 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
         var (reads, done) = (WithReadsOfRemoval(target) with { MayBeExtended = false }, 0);
         var removal = new CellOperation(CellOperationKind.Remove, id, 0, []);
         var shares = new SortedSet<string>(StringComparer.Ordinal);
-        var noted = new List<(string Path, uint Digest)>();
+        var (noted, began) = (new List<(string Path, uint Digest)>(), Now);
         var failure = await RemoveEachAsync(new(peers, reads, prefix, withContent: false, NamesAtOnce), (found, _) => !TryNote(found));
         // An earlier attempt may have left a tombstone on fewer than W disks, while a replica that was not asked still has the cell.
         if (failure is null && target.W.Count > 1)
@@ -187,21 +187,29 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
         }
 
         failure ??= await _removedShares.TellFirstCellsAsync(reads, shares);
-        foreach (var some in noted.Chunk(RemovalsAtOnce).TakeWhile(_ => failure is null))
-        {
-            var step = target.ForNextStep(peers);
-            var outcomes = await Task.WhenAll(
-                some.Select(cell => RemoveAsync(step, step.CellAt(cell.Path), removal, cell.Digest, target.Deadline)));
-            foreach (var ((path, _), outcome) in some.Zip(outcomes))
-            {
-                failure ??= outcome.Error;
-                if (outcome.Set is null) continue;
-                done++;
-                if (written is not null) written[path] = outcome.Set;
-            }
-        }
+        // Also after a failure, so that the next attempt has less to do.
+        var late = await RemoveNotedAsync();
+        return (failure ?? late, done);
 
-        return (failure, done);
+        async Task<RequestError?> RemoveNotedAsync()
+        {
+            var (cells, error) = (noted, (RequestError?)null);
+            noted = [];
+            foreach (var some in cells.Chunk(RemovalsAtOnce).TakeWhile(_ => error is null))
+            {
+                var step = target.ForNextStep(peers);
+                var outcomes = await Task.WhenAll(some.Select(cell => RemoveListedAsync(target, step, cell, removal, began)));
+                foreach (var ((path, _), outcome) in some.Zip(outcomes))
+                {
+                    error ??= outcome.Error;
+                    if (outcome.Set is null) continue;
+                    done++;
+                    if (written is not null) written[path] = outcome.Set;
+                }
+            }
+
+            return error;
+        }
 
         // All is listed first, and removed afterwards. Counters are not, because their first cells must hear of the shares.
         bool TryNote(FoundCell found)
@@ -223,6 +231,8 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
                     new CellWrite(found.Cell.Path, removal, found.IsSame && !pages.WithEnded ? found.Cell.Digest : null));
                 (error, var removed) = await WriteAsync(target, writes, written);
                 done += removed;
+                // Without more time, a request could spend all that it has on listing.
+                if (!target.MayBeExtended) error ??= await RemoveNotedAsync();
                 if (error is not null) return error;
             }
 
@@ -278,14 +288,39 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
         var (path, operation, digest) = write;
         if (operation.Kind == CellOperationKind.Increment) return await IncrementAsync(target, path, operation);
         var outcome = operation.Kind == CellOperationKind.Remove
-            ? await RemoveAsync(target, target.CellAt(path), operation, digest, target.Deadline)
+            ? await RemoveAsync(target, target.CellAt(path), operation, digest)
             : await WriteAsync(target, target.CellAt(path), operation, known: null);
         return (path, outcome.Error, outcome.Set);
     }
 
-    /// <summary>Removes what a read quorum knows of a cell. From a given time on, a cell that has changed since its digest stays.</summary>
-    private async Task<WriteOutcome> RemoveAsync(
-        DataTarget target, ObjectKey cell, CellOperation removal, uint? digest, DateTimeOffset seenBy)
+    /// <summary>
+    /// Removes a cell that a request has listed, in a step that may lie past the request's first deadline. A replica removes all that it
+    /// holds, so from then on only a digest may say what to remove.
+    /// </summary>
+    private async Task<WriteOutcome> RemoveListedAsync(
+        DataTarget first, DataTarget step, (string Path, uint Digest) listed, CellOperation removal, long began)
+    {
+        var cell = first.CellAt(listed.Path);
+        if (peers.Time.GetUtcNow() < first.Deadline)
+        {
+            var inTime = await RemoveAsync(first, cell, removal, listed.Digest);
+            if (inTime.Error is null || !first.MayBeExtended) return inTime;
+        }
+
+        var removed = await WriteAsync(step, cell, removal, known: null, listed.Digest);
+        if (removed.Error is null) return removed;
+        var (error, known) = await ReadAsync(WithReadsOfRemoval(step), cell);
+        if (error is not null || known!.IsNothing) return new WriteOutcome(error);
+        // This also takes another's removal to W replicas.
+        var joined = await WriteAsync(step, cell, new CellOperation(CellOperationKind.Join, ids.Next(), 0, []), known);
+        if (joined.Set is not { } set || Cells.ReadHeld(set).Present is not [_, ..] present) return joined;
+        return present.Any(write => new HybridTimestamp(write.Written).UnixMilliseconds >= began)
+            ? joined
+            : await WriteAsync(step, cell, removal, known: null, RecordCodec.DigestOf(step.RangeIn(peers.Replicas.Ring), cell, set));
+    }
+
+    /// <summary>Removes what a read quorum knows of a cell.</summary>
+    private async Task<WriteOutcome> RemoveAsync(DataTarget target, ObjectKey cell, CellOperation removal, uint? digest)
     {
         if (digest is not null)
         {
@@ -297,9 +332,6 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
         var (error, known) = await ReadAsync(WithReadsOfRemoval(target), cell);
         if (error is { IsLost: true }) return await WriteAsync(target, cell, removal, known: null);
         if (error is not null) return new WriteOutcome(error);
-        if (digest is not null && peers.Time.GetUtcNow() > seenBy && CellExpiry.EndOf(known!) > Now
-            && RecordCodec.DigestOf(target.RangeIn(peers.Replicas.Ring), cell, known!) != digest)
-            return default;
         // A removed cell is written again: that removal may be an attempt that reached fewer than W replicas.
         var hasExpired = CellExpiry.EndOf(known!) is > 0 and var end && end <= Now;
         return known!.IsNothing || hasExpired ? default : await WriteAsync(target, cell, removal, known);

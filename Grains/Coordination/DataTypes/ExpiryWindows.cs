@@ -18,7 +18,7 @@ internal static class ExpiryWindows
         if (ttl == TimeSpan.Zero) return (null, CellExpiry.Never);
         // A sloppy write must stay possible: without an answer in half of its time, it starts a window.
         var (peers, mayGuess) = (reader.Peers, target.IsSloppy && ttl is not null);
-        if (mayGuess) target = target with { Deadline = peers.Time.GetUtcNow() + Waits.Half(peers, target.Deadline) };
+        if (mayGuess) target = target.Within(Waits.Half(peers, target.Deadline), peers.Time);
         // It waits for no more replicas than the write does.
         target = target with { Bucket = target.Bucket with { R = target.Bucket.W } };
         var (pages, found) = (new CellPages(peers, target, "", withContent: true, PageSize), Lifetime.OfNothing);

@@ -26,7 +26,7 @@ internal static class FieldTypes
         if (wanted.Count == 0) return null;
         // It waits for no more replicas than the write does, and leaves the write half of the time.
         var wait = Waits.Half(reader.Peers, target.Deadline);
-        target = target with { Bucket = target.Bucket with { R = target.Bucket.W }, Deadline = reader.Peers.Time.GetUtcNow() + wait };
+        target = target.Within(wait, reader.Peers.Time) with { Bucket = target.Bucket with { R = target.Bucket.W } };
         var found = await FindAsync(reader, target, [.. wanted.SelectMany(static stem => Types.Select(type => StemOf(stem, type)))]);
         foreach (var stem in wanted)
         {

@@ -13,6 +13,8 @@ internal sealed class ItemPage(string stem, int limit)
     /// <summary>After <see cref="Cut"/>, the last name that the page covers; null if it covers the rest of the value.</summary>
     public string? Last { get; private set; }
 
+    public string? First => _names.Min;
+
     public void Add(string path) => _names.Add(NameOf(path));
 
     /// <summary>Only a later name shows that the cells of a field are complete.</summary>

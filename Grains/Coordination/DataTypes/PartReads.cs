@@ -64,9 +64,15 @@ internal sealed class PartReads(QuorumReader reader, DataValues values, DataType
         if (path.Length > 0)
         {
             // Of a field with both types, readers see the map.
-            var (failure, first) = await ReadItemsAsync(target, path, DataType.Map, after: null, limit: 1);
-            if (failure is not null) return (failure, null);
-            type = first is null ? DataType.Set : DataType.Map;
+            var (stem, isMap) = (CellNames.StemOf(path, DataType.Map), false);
+            for (var pages = new CellPages(reader.Peers, target, stem, withContent: true, LeastCells); !isMap && !pages.IsLast;)
+            {
+                var (failure, cells) = await new CellRead(reader, target, options.MaxBytes, pages).RunAsync(isOnePage: true);
+                if (failure is not null) return (failure, null);
+                isMap = cells.Count > 0;
+            }
+
+            type = isMap ? DataType.Map : DataType.Set;
         }
 
         var (error, page) = await ReadItemsAsync(target, path, type, part.After, part.Limit ?? ListLimits.DefaultPage);

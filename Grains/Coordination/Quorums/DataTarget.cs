@@ -41,6 +41,9 @@ internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool I
     /// <summary>How many replicas a write needs.</summary>
     public NeededReplicas W => NeededReplicas.Of(Bucket.W, Bucket.N);
 
+    /// <summary>For work that has this much time, and no more.</summary>
+    public DataTarget Within(TimeSpan wait, TimeProvider time) => this with { Deadline = time.GetUtcNow() + wait, MayBeExtended = false };
+
     /// <summary>For a step after one that has succeeded.</summary>
     public DataTarget ForNextStep(Peers peers)
     {

@@ -155,9 +155,9 @@ internal sealed class RangeReplicas(Peers peers, int range, int n, NeededReplica
     public async Task<int?> ReadAsync(
         string name, ImmutableArray<string> keys, bool isOne, bool withValues, Dictionary<string, VersionSet> sets)
     {
-        // A home replica that was asked only for what is there may hold what it did not list.
+        // A replica may hold cells that it did not list here: those of earlier pages, and at a home replica those that have ended.
         var isPartial = CellNames.IsBucket(name) && !isOne;
-        var holders = Answers.Where(answer => answer.Names.Keys.Length > 0 || (isPartial && answer.IsHome));
+        var holders = Answers.Where(answer => answer.Names.Keys.Length > 0 || isPartial);
         if (isOne) holders = holders.OrderByDescending(static answer => answer.Names.Keys.Length)
             .ThenByDescending(answer => answer.Node == peers.Node).Take(1);
         try

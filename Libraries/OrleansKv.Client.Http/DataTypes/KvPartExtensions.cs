@@ -77,7 +77,7 @@ public static class KvPartExtensions
     /// <param name="key">The key.</param>
     /// <param name="options">How to read each page. <see cref="KvGetOptions.Field"/> names a map inside a map.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="KvException">A read was refused or failed, or the value is a set.</exception>
+    /// <exception cref="KvException">A read was refused or failed, a field is too large, or the value is a set.</exception>
     public static IAsyncEnumerable<KeyValuePair<string, JsonElement>> ListFieldsAsync(
         this IKvClient client, string bucket, string key, KvGetOptions? options = null, CancellationToken cancellationToken = default) =>
         ReadPagesAsync(

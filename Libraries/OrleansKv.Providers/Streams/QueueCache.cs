@@ -168,10 +168,12 @@ internal sealed class QueueCache(
     public void Remove(StreamCursor cursor)
     {
         _waiting.Remove(cursor);
-        if (!cursor.Track.Cursors.Remove(cursor) || cursor.Track.Cursors.Count > 0) return;
-        _tracks.Remove(cursor.Track.Stream);
+        if (!cursor.Track.Cursors.Remove(cursor)) return;
+        if (cursor.Track.Cursors.Count == 0) _tracks.Remove(cursor.Track.Stream);
         // The agent may have forgotten a stream that only looked inactive. This has it find the consumers again.
-        if (cursor.Held is { } held) _news[cursor.Track.Stream] = QueueEntry.SequenceOf(Math.Min(held, FirstNewOf(cursor.Track.Stream)));
+        if (cursor.Held is not { } held) return;
+        _news[cursor.Track.Stream] = QueueEntry.SequenceOf(Math.Min(held, FirstNewOf(cursor.Track.Stream)));
+        _hasNews.TrySetResult();
     }
 
     public IQueueCacheCursor GetCacheCursor(StreamId streamId, StreamSequenceToken? token) => CreateCursor(streamId, token switch

@@ -73,7 +73,9 @@ public sealed class QueueCacheTests
         var consumer = Subscribe(cache, stream: 1, from: 1);
         Append(cache, [1]);
         AdvanceAfterNews(cache);
+        var ahead = Subscribe(cache, stream: 1, from: 2);
         consumer.Cursor.Dispose();
+        ahead.Cursor.Dispose();
         cache.Advance();
         Assert.Equal((1, QueueEntry.SequenceOf(1)), (cache.Delivered, Assert.Single(cache.TakeNews()).SequenceToken.SequenceNumber));
     }

@@ -28,6 +28,17 @@ public sealed class LargeSetTests
     });
 
     [Fact]
+    public Task A_delete_with_little_time_gets_further_with_each_attempt() => Scenario.RunAsync(3, kv =>
+    {
+        Fill(kv, Elements[..3_000]);
+        SlowDown(kv, milliseconds: 200);
+        var delete = new DataDelete(Key, Timeout: TimeSpan.FromSeconds(2));
+        var errors = Enumerable.Range(0, 4).Select(_ => kv.At(0, node => node.Data.DeleteAsync(delete, default)).Error).ToList();
+        Assert.Equal((true, false), (errors[0] is not null, errors[^1] is not null));
+        Assert.True(Read(kv, new(Key)) is { Error: null, Value: null });
+    });
+
+    [Fact]
     public Task A_read_goes_on_while_it_makes_progress_unless_it_names_a_timeout() => Scenario.RunAsync(3, kv =>
     {
         Fill(kv, [.. Elements, .. Elements.Select(static element => $"{element}!")]);
