@@ -85,7 +85,7 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
 
     private BatchPacker Add(PartitionPart? part) => part is null ? this : Add(part.Separator)
         .Add(part.Values, static (to, value) => to.Add(value)).Add(part.Expect).Add(part.Keys).Add(part.Limit).Add((long)part.Kind)
-        .Add(part.Wait);
+        .Add(part.Wait).Add(part.IsInCopy);
 
     private BatchPacker Add(KeyInterval? keys) => keys is null ? Add(false) : Add(true).Add(keys.From).Add(keys.To).Add(keys.IsReverse);
 

@@ -131,6 +131,7 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
         Limit = Int(),
         Kind = (PageKind)Number(),
         Wait = Number(),
+        IsInCopy = Flag(),
     };
 
     private RegisterAnswer? Answer() => Number() is not (not 0 and var flag) ? null
