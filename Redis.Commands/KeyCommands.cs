@@ -1,3 +1,4 @@
+using OrleansKv.Redis.Commands.Pages;
 using OrleansKv.Redis.Commands.Scripts;
 using OrleansKv.Redis.Commands.Table;
 using OrleansKv.Redis.Commands.Text;
@@ -9,12 +10,24 @@ namespace OrleansKv.Redis.Commands;
 /// <param name="Bytes">A string's own bytes, or an encoded collection.</param>
 /// <param name="MediaType">Names the type of a collection. Any other, or none, means a string.</param>
 /// <param name="ExpiresAt">In Unix milliseconds.</param>
-internal sealed record StoredValue(byte[] Bytes, string? MediaType, long? ExpiresAt);
+internal sealed record StoredValue(byte[] Bytes, string? MediaType, long? ExpiresAt)
+{
+    /// <summary>The pages of a large collection; null if none can be had.</summary>
+    public PageSource? Pages { get; init; }
+
+    public bool IsPaged => PagedHead.Is(Bytes, MediaType);
+
+    /// <summary>With all entries of a large collection.</summary>
+    public long Size => IsPaged ? PagedHead.SizeOf(Bytes) : Bytes.Length;
+}
 
 /// <summary>All that a command may depend on, beside its key. The time is in Unix milliseconds.</summary>
 internal readonly record struct CommandContext(long Now, int MaxValueBytes, bool IsResp3, Random Random)
 {
     public bool IsInScript { get; init; }
+
+    /// <summary>Whether a collection that grows large is stored in pages. Otherwise it has the limit of one value.</summary>
+    public bool MayPage { get; init; }
 
     /// <summary>Whether one of the <see cref="LimitErrors"/> aborts the whole batch on a key.</summary>
     public bool IsTransaction { get; init; }
@@ -35,18 +48,30 @@ internal static class KeyCommands
     /// A command that fails changes nothing, and the next one runs. <c>IsChanged</c> tells whether Redis would abort a transaction that
     /// watches the key. It may be true although the value is the same.
     /// </summary>
+    /// <exception cref="PagesNeededException">The value's source lacks pages.</exception>
     public static (StoredValue? Value, bool IsChanged, byte[][] Replies) Run(
         StoredValue? value, byte[][][] commands, CommandContext context)
     {
         if (value?.ExpiresAt <= context.Now) value = null;
         var key = new WorkingKey(value, context);
         var replies = new byte[commands.Length][];
+        var needsPages = false;
         for (var i = 0; i < commands.Length; i++)
         {
-            replies[i] = RunOne(key, commands[i]);
-            if (context.IsTransaction && LimitErrors.Has(replies[i])) return (value, false, LimitErrors.Abort(replies[i]));
+            try
+            {
+                replies[i] = RunOne(key, commands[i]);
+            }
+            catch (PagesNeededException)
+            {
+                // The others run too, so that their pages are fetched together.
+                needsPages = true;
+            }
+
+            if (!needsPages && context.IsTransaction && LimitErrors.Has(replies[i])) return (value, false, LimitErrors.Abort(replies[i]));
         }
 
+        if (needsPages) throw new PagesNeededException();
         return (key.IsChanged ? key.ToValue() : value, key.IsChanged, replies);
     }
 

@@ -45,6 +45,9 @@ internal sealed record KeySetBatch
 
     private long FirstTime { get; init; }
 
+    /// <summary>Stands for an earlier run, so that all that follow it draw the same random numbers.</summary>
+    public static KeySetBatch WithSeed(int seed) => new() { Seed = seed };
+
     /// <summary>
     /// A null value is a missing key. Any other is alive, whatever this node's clock says: its proposer has decided that. Chance and time
     /// may choose keys, so a run repeats those of the earlier one.
@@ -77,6 +80,9 @@ internal sealed record KeySetBatch
         /// <summary>Adding up the changed values walks all keys.</summary>
         private const int CommandsBetweenChecks = 16;
 
+        /// <summary>The budget grows with a large collection up to this size. The work holds up only its own keys.</summary>
+        private const int WorkedBytes = 8 << 20;
+
         private readonly List<ScriptKey[]> _keysOfScripts = [];
         private readonly OrderedDictionary<ScriptKey, (StoredValue? Value, bool IsChanged)> _used = [];
         private readonly List<byte[]> _messages = [];
@@ -87,7 +93,8 @@ internal sealed record KeySetBatch
 
         public KeySetBatch Run(IReadOnlyList<ParsedCommand> commands)
         {
-            var budget = new Budget(Math.Max(context.MaxValueBytes, values.Values.Max(static value => value?.Bytes.Length) ?? 0));
+            var largest = values.Values.Max(static value => value is { IsPaged: true } ? Math.Min(value.Size, WorkedBytes) : value?.Size);
+            var budget = new Budget(Math.Max(context.MaxValueBytes, largest ?? 0));
             var replies = new byte[commands.Count][];
             for (var i = 0; i < replies.Length; i++)
             {
@@ -122,7 +129,7 @@ internal sealed record KeySetBatch
 
         private bool HoldsTooMuch() =>
             (_open?.ChangedBytes ?? 0) + _used.Values.Sum(static used => used.IsChanged ? used.Value?.Bytes.LongLength : 0)
-            > Math.Max(Budget.ReplyBytes, 4L * context.MaxValueBytes);
+            > Math.Max(context.MayPage ? 2L * Budget.PageBytes : Budget.ReplyBytes, 4L * context.MaxValueBytes);
 
         private IEnumerable<ScriptKey> DeclaredKeys(ParsedCommand each) =>
             each.Script is { } call && call.Rights[call.Database] != 0

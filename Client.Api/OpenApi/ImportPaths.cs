@@ -30,7 +30,8 @@ internal static class ImportPaths
         var limits = Object(
             ("bucketPrefix", Text("A database's bucket is this prefix and its number.")),
             ("databases", Whole("How many databases there are.")),
-            ("maxValueBytes", Whole("The limit of a string, or of a whole collection.")),
+            ("maxValueBytes", Whole("The limit of a string, or of an element.")),
+            ("maxCollectionBytes", Whole("The limit of a whole collection; 0 if that is maxValueBytes too.")),
             ("now", Whole("The cluster's time, in Unix milliseconds.")));
         var key = Object(
             ("key", Text("The key as the bucket has it.")),

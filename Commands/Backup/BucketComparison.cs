@@ -6,6 +6,7 @@ using OrleansKv.Partitions;
 using OrleansKv.Primitives.Consensus;
 using OrleansKv.Primitives.Crdts;
 using OrleansKv.Primitives.Versioning;
+using OrleansKv.Redis.Commands.Pages;
 using OrleansKv.Services.Backup;
 using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Index.Engines;
@@ -40,6 +41,9 @@ internal sealed class BucketComparison(RestoreSelection selection, BucketPropert
     private readonly RecordSpool _spool = new();
     private readonly IOrderedIndex _rows = ScratchIndex.Open();
 
+    /// <summary>Where the backup's pages of large collections are in the spool, by their keys.</summary>
+    private readonly Lazy<IOrderedIndex> _pages = new(static () => ScratchIndex.Open());
+
     /// <summary>Each side's heads with trims, by their partitions. The records that those have taken count as deleted.</summary>
     private readonly Dictionary<string, PartitionHead> _liveTrims = [], _savedTrims = [];
 
@@ -51,14 +55,27 @@ internal sealed class BucketComparison(RestoreSelection selection, BucketPropert
         contents.IsDefault ? new() { LivePlace = _spool.Add(record) } : new() { Live = digest, LiveRevision = RevisionOf(record) });
 
     /// <inheritdoc cref="AddLive"/>
-    public void AddSaved(IEnumerable<KeyVersions> records) => Add(records, _savedTrims, (name, record, contents, digest) =>
+    public void AddSaved(List<KeyVersions> records)
     {
-        var row = _rows.Get(name) is { } bytes ? MemoryMarshal.Read<Row>(bytes) : default;
-        row = WithoutTrimmed(record.Key.Key, row) with { SavedRevision = RevisionOf(record) };
-        return contents.IsDefault ? row with { SavedPlace = _spool.Add(record) }
-            : row.Live == digest ? row with { Saved = digest }
-            : row with { Saved = digest, SavedPlace = _spool.Add(ReplaceRequest.RecordOf(record.Key, contents)) };
-    });
+        foreach (var (key, set) in records.Where(record => PartitionNames.IsPage(record.Key.Key) && selection.Takes(record.Key)))
+        {
+            if (set.Siblings is not [{ Content: { IsTombstone: false } page }, ..]) continue;
+            lock (_lock)
+            {
+                var place = MemoryMarshal.AsBytes([_spool.Add(ReplaceRequest.RecordOf(key, [page]))]).ToArray();
+                _pages.Value.Write([new(Encoding.UTF8.GetBytes(key.Key), place)]);
+            }
+        }
+
+        Add(records, _savedTrims, (name, record, contents, digest) =>
+        {
+            var row = _rows.Get(name) is { } bytes ? MemoryMarshal.Read<Row>(bytes) : default;
+            row = WithoutTrimmed(record.Key.Key, row) with { SavedRevision = RevisionOf(record) };
+            return contents.IsDefault ? row with { SavedPlace = _spool.Add(record) }
+                : row.Live == digest ? row with { Saved = digest }
+                : row with { Saved = digest, SavedPlace = _spool.Add(ReplaceRequest.RecordOf(record.Key, contents)) };
+        });
+    }
 
     /// <summary>Each key that has a value on either side. It may be called again, and is for one thread at a time.</summary>
     /// <exception cref="InvalidDataException">A counter is not readable.</exception>
@@ -73,13 +90,14 @@ internal sealed class BucketComparison(RestoreSelection selection, BucketPropert
             parts.RemoveAll(static each => each.Live == each.Saved);
             yield return new(
                 parts.Count == 0 ? Remedy.None : !isLive ? Remedy.BringBack : isSaved ? Remedy.Change : Remedy.Delete,
-                parts.OrderBy(static each => each.Saved != 0).Select(static each => each.Record()));
+                parts.OrderBy(static each => each.Saved != 0).SelectMany(each => WithPages(each.Record())));
         }
     }
 
     public void Dispose()
     {
         _rows.Dispose();
+        if (_pages.IsValueCreated) _pages.Value.Dispose();
         _spool.Dispose();
     }
 
@@ -131,7 +149,7 @@ internal sealed class BucketComparison(RestoreSelection selection, BucketPropert
         var isLinearizable = bucket.Consistency == Consistency.Linearizable;
         var areHeads = records
             .Where(record => record.Key.Bucket == StoredAs && selection.Takes(record.Key) && record.Set.IsRegister() == isLinearizable)
-            .ToLookup(static record => PartitionNames.IsHead(record.Key.Key));
+            .ToLookup(static record => PartitionNames.IsHidden(record.Key.Key));
         // A head itself stays as it is, so that no number is used twice.
         foreach (var (key, set) in areHeads[true].Where(record => PartitionHead.Fits(record, bucket)))
         {
@@ -156,6 +174,28 @@ internal sealed class BucketComparison(RestoreSelection selection, BucketPropert
         }
 
         static UInt128 DigestOf(ImmutableArray<ValueContent> contents) => contents.IsDefault ? 0 : ShownContents.DigestOf(contents);
+    }
+
+    /// <summary>The head of a large collection follows its pages. The cluster refuses it if the backup lacks one.</summary>
+    private IEnumerable<KeyVersions> WithPages(KeyVersions record)
+    {
+        var head = record.Set.Siblings is [var only] ? PageNames.HeadOf(only.Content) : null;
+        var (open, seen) = (new Stack<PageId>(head?.Roots.Select(static root => root.Id) ?? []), new HashSet<PageId>());
+        while (open.TryPop(out var id))
+        {
+            if (!seen.Add(id)) continue;
+            if (!head!.Inline.TryGetValue(id, out var bytes))
+            {
+                if (_pages.Value.Get(Encoding.UTF8.GetBytes(PageNames.KeyOf(record.Key, id).Key)) is not { } place) continue;
+                var page = _spool.Read(MemoryMarshal.Read<SpoolPlace>(place));
+                bytes = [.. page.Set.Siblings[0].Content.Value];
+                yield return page;
+            }
+
+            foreach (var child in PagedHead.ChildrenOf(bytes).Ids) open.Push(child);
+        }
+
+        yield return record;
     }
 
     private IEnumerable<(string Name, Row Row)> Scan()

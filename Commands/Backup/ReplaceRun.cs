@@ -3,6 +3,7 @@ using OrleansKv.Backup;
 using OrleansKv.Commands.Data;
 using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Coordination;
+using OrleansKv.Partitions;
 using OrleansKv.Primitives.Crdts;
 using OrleansKv.Primitives.Versioning;
 using OrleansKv.Services.Backup;
@@ -223,7 +224,8 @@ internal sealed class ReplaceRun(
         {
             foreach (var record in key.Records)
             {
-                if (requests.Count == 0 || IsFull())
+                // The records of a request are written at once, and a head must follow its pages.
+                if (requests.Count == 0 || IsFull() || (IsPage(requests[^1][^1]) && !IsPage(record)))
                 {
                     requests.Add([]);
                     bytes = 0;
@@ -239,6 +241,8 @@ internal sealed class ReplaceRun(
         }
 
         if (requests.Count > 0) yield return requests;
+
+        static bool IsPage(KeyVersions record) => PartitionNames.IsPage(record.Key.Key);
 
         bool IsFull() => requests[^1].Count >= RecordsPerRequest || bytes >= BytesPerRequest;
     }

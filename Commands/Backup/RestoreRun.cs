@@ -5,8 +5,10 @@ using OrleansKv.Commands.Data;
 using OrleansKv.Commands.Data.Screen;
 using OrleansKv.Commands.Plans;
 using OrleansKv.Coordination;
+using OrleansKv.Partitions;
 using OrleansKv.Primitives.Crdts;
 using OrleansKv.Primitives.Versioning;
+using OrleansKv.Replicas;
 using OrleansKv.Services.Access;
 using OrleansKv.Services.Backup;
 using OrleansKv.Storage.Log;
@@ -35,7 +37,7 @@ internal sealed class RestoreRun(RestoreSource source, RestoreSelection selectio
     private BackupContents _backup = null!;
     private List<BucketRecord> _buckets = [];
     private bool _hadKeys;
-    private long _keys, _bytes, _cells, _deleted, _expired, _superseded, _leftOut;
+    private long _keys, _bytes, _cells, _pages, _deleted, _expired, _superseded, _leftOut;
 
     public bool WithAccessKeys { get; init; }
 
@@ -179,7 +181,7 @@ internal sealed class RestoreRun(RestoreSource source, RestoreSelection selectio
             foreach (var (key, set) in records)
             {
                 if (refused.Count > 0 && refused.Contains(CellNames.OwnerOf(key.Bucket))) _leftOut++;
-                else Count(key.Bucket, set);
+                else Count(key, set);
             }
 
             (_bytes, _superseded) = (_bytes + bytes, _superseded + receipt.Superseded);
@@ -189,10 +191,11 @@ internal sealed class RestoreRun(RestoreSource source, RestoreSelection selectio
         }
     }
 
-    private void Count(string bucket, VersionSet set)
+    private void Count(ObjectKey key, VersionSet set)
     {
         _keys++;
-        if (CellNames.IsBucket(bucket)) _cells++;
+        if (CellNames.IsBucket(key.Bucket)) _cells++;
+        if (PartitionNames.IsPage(key.Key)) _pages++;
         if (!set.MayEnd() || !set.Live(_now).IsEmpty) return;
         if (set.Siblings.All(static each => each.Content.IsTombstone)) _deleted++;
         else _expired++;
@@ -204,6 +207,7 @@ internal sealed class RestoreRun(RestoreSource source, RestoreSelection selectio
         yield return $"Restored {keys} keys and the properties of {_buckets.Count} buckets, {PlanText.Bytes(_bytes)}, in "
             + BackupCommand.Seconds(_watch.Elapsed);
         if (_cells > 0) yield return $"  {_cells} of them are parts of counters, registers, sets and maps.";
+        if (_pages > 0) yield return $"  {_pages} of them are pages of large Redis collections.";
         if (_deleted > 0) yield return $"  {_deleted} of them were deleted before the backup, and have no value.";
         if (_expired > 0) yield return $"  {_expired} of them have expired, and have no value.";
         // In an empty cluster, only the stale copy of some node has lost.

@@ -215,12 +215,21 @@ internal enum RegisterAction
 
     /// <summary>Stores an entry under its own key, unless that has happened. The record's ballot is the entry's revision.</summary>
     StoreEntry,
+
+    /// <summary>Has the proposer begin to remove those pages of the key that its value does not use.</summary>
+    SweepPages,
 }
 
 /// <summary>A change function of CASPaxos, as data.</summary>
 [GenerateSerializer, Immutable, Alias("kv.RegisterOperation")]
 internal sealed record RegisterOperation([property: Id(0)] RegisterAction Action)
 {
+    /// <summary>The <see cref="Amount"/> of a put whose head has no stored page that the key's present value lacks.</summary>
+    public const long KeepsPages = 1;
+
+    /// <summary>That of a put whose sender has just stored the head's pages, and can do so again.</summary>
+    public const long FollowsPages = 2;
+
     public static RegisterOperation Read { get; } = new(RegisterAction.Read);
 
     /// <summary>What a put writes. Only an import gives it an expiry.</summary>
@@ -288,13 +297,15 @@ internal sealed record RegisterOperation([property: Id(0)] RegisterAction Action
     {
         RegisterAction.Read or RegisterAction.Peek or RegisterAction.Settle or RegisterAction.FindIntent => false,
         RegisterAction.Check or RegisterAction.AtLeast or RegisterAction.AtMost or RegisterAction.Page => false,
+        RegisterAction.SweepPages => false,
         RegisterAction.Prepare => Part!.Steps.Any(static step => step.Writes()),
         _ => true,
     };
 
     /// <summary>Whether it may change the register in a way that is not decided yet.</summary>
     public bool TakesBallot() => Action is not
-        (RegisterAction.Read or RegisterAction.Peek or RegisterAction.Settle or RegisterAction.FindIntent or RegisterAction.Page);
+        (RegisterAction.Read or RegisterAction.Peek or RegisterAction.Settle or RegisterAction.FindIntent or RegisterAction.Page
+        or RegisterAction.SweepPages);
 
     public long Bytes() => (Restored?.Bytes() ?? Content?.Value.Length ?? Commands?.Bytes() ?? Part?.Bytes() ?? Table?.Manifest.Length ?? 0)
         + (Partition?.Bytes() ?? 0) + (Doubts?.Sum(static doubt => doubt.Bytes()) ?? 0);
@@ -339,6 +350,12 @@ internal enum AnswerKind
 
     /// <summary>A trim did not run, because the partition has too many that are not swept yet.</summary>
     TooManyTrims,
+
+    /// <summary>The head of a large collection names a page that is not stored.</summary>
+    PagesMissing,
+
+    /// <summary>Commands have changed nothing, because they read more of a large collection than the usual time-out allows for.</summary>
+    NeedsTime,
 }
 
 /// <summary>

@@ -39,6 +39,10 @@ internal sealed record CommandBatch(
     [Id(4)]
     public bool IsTransaction { get; init; }
 
+    /// <summary>Set after <see cref="Consensus.AnswerKind.NeedsTime"/>: it may read many pages of a large collection.</summary>
+    [Id(5)]
+    public bool IsLong { get; init; }
+
     public static CommandBatch Of(byte[][][] commands, bool isResp3 = false, long? watched = null) =>
         new([.. Array.ConvertAll(commands, ByteStrings.Of)], isResp3, watched);
 

@@ -29,7 +29,15 @@ internal sealed record ImportLimits(
     [property: Id(0)] string BucketPrefix,
     [property: Id(1)] int Databases,
     [property: Id(2)] int MaxValueBytes,
-    [property: Id(3)] long Now);
+    [property: Id(3)] long Now)
+{
+    /// <summary>A collection is sent in one request, in the form of a small one.</summary>
+    public const int LargestCollection = 64 << 20;
+
+    /// <summary>0 where a collection has the limit of a value.</summary>
+    [Id(4)]
+    public int MaxCollectionBytes { get; init; }
+}
 
 [GenerateSerializer, Immutable, Alias("kv.ImportBatch")]
 internal sealed record ImportBatch([property: Id(0)] ImmutableArray<ImportedKey> Keys, [property: Id(1)] bool IfAbsent);

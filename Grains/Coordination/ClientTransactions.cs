@@ -1,3 +1,4 @@
+using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Transactions;
 using OrleansKv.Transactions;
@@ -9,7 +10,8 @@ namespace OrleansKv.Coordination;
 /// all copies of a request only one commits, and none does after a refusal was stored.
 /// </summary>
 internal sealed class ClientTransactions(
-    TransactionRunner transactions, Registers registers, NodeCatalog catalog, CoordinationOptions limits, DataTypeOptions options)
+    TransactionRunner transactions, Registers registers, CollectionPages pages, NodeCatalog catalog, CoordinationOptions limits,
+    DataTypeOptions options)
 {
     private const string MayHaveRun = "An earlier copy of the transaction may have run, and its answer could not be found.";
 
@@ -23,7 +25,23 @@ internal sealed class ClientTransactions(
     public static TransactionResult NotRun(TransactionRequest request, RequestError error) =>
         request.IsRepeat && request.Writes() ? Unknown(MayHaveRun) : new(error.NotDone(), []);
 
+    /// <summary>A large collection whose pages cannot be read stays its head: the transaction has taken effect.</summary>
     public async Task<TransactionResult> RunAsync(TransactionRequest request)
+    {
+        var result = await RunStoredAsync(request);
+        for (var i = 0; result.Error is null && i < result.Results.Length; i++)
+        {
+            if (result.Results[i].Value is not { } value || !PageNames.IsHead(value.Content)) continue;
+            var (error, content) = await pages.ShowAsync(request.Operations[i].Key, value.Content);
+            if (error is not null && !request.Writes()) return new(error, []);
+            var shown = result.Results[i] with { Value = value with { Content = content } };
+            result = result with { Results = result.Results.SetItem(i, shown) };
+        }
+
+        return result;
+    }
+
+    private async Task<TransactionResult> RunStoredAsync(TransactionRequest request)
     {
         if (TransactionRules.Check(request, limits) is { } invalid) return invalid;
         if (request is { IsRepeat: true, IdempotencyKey: null } && request.Writes())

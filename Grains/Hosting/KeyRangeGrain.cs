@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Backup;
 using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Coordination.Reads;
@@ -93,7 +94,8 @@ internal sealed class KeyRangeGrain(
         services.GetService<ReapedVersionsByRange>()?[id.Range] = _reapedVersions;
         _listing = new(id, _replica.Reads, Indexes, completeness, buckets, node.Deletions, new(Get<AcknowledgedIntents>), logger);
         _backup = new ReplicaBackup(_replica, range, Indexes, completeness, Get<TransferPace>(), services.GetService<NodeHistory>());
-        links.Add(id.Range, new RangeConsensus(acceptor, Indexes, peers, links, Get<AnswerPages>(), Get<ScriptThreads>()));
+        links.Add(id.Range, new RangeConsensus(
+            acceptor, Indexes, peers, links, Get<AnswerPages>(), Get<ScriptThreads>(), Get<PageCache>(), Get<ILogger<SweepGrain>>()));
         services.GetService<NodeScan>()?.Add(id.Range, new ReplicaScan(id.Range, _replica.Reads, Indexes, node.Deletions, time));
         replicas.Add(id.Range, _replica);
 

@@ -12,6 +12,7 @@ using OrleansKv.Changes;
 using OrleansKv.Configuration;
 using OrleansKv.Coordination.Buckets;
 using OrleansKv.Coordination.Catalog;
+using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.DataTypes;
 using OrleansKv.Coordination.Health;
@@ -218,6 +219,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<ICoordinatorGrain>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<ICommandRunner>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<ConsensusCalls>().AddSingleton<AnswerPages>().AddSingleton<Registers>().AddSingleton<LinearizableRequests>();
+        services.AddSingleton<PageCache>().AddSingleton<CollectionPages>().AddSingleton<PageSweep>().AddSingleton<LinkPages>();
         services.AddSingleton<LearnerReads>().AddSingleton<SnapshotReads>().AddSingleton<ContendedKeys>();
         services.AddSingleton<ParallelCommits>().AddSingleton<OwnCommits>().AddSingleton<Piggyback>();
         services.AddSingleton<TransactionServices>().AddSingleton<AcknowledgedIntents>();

@@ -4,11 +4,13 @@ using OrleansKv.Catalog;
 using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Client.Api.Hosting.Connections;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Identity;
 using OrleansKv.Primitives.Rules;
 using OrleansKv.Primitives.Versioning;
 using OrleansKv.Redis;
+using OrleansKv.Redis.Commands.Pages;
 using OrleansKv.Redis.Listener;
 using OrleansKv.Redis.Listener.Connections;
 using OrleansKv.Redis.Listener.Hosting;
@@ -16,6 +18,7 @@ using OrleansKv.Redis.Listener.Pipelines;
 using OrleansKv.Redis.Listener.Scripts;
 using OrleansKv.Redis.Listener.Server;
 using OrleansKv.Redis.Listener.Transactions;
+using OrleansKv.Replicas;
 using OrleansKv.Services.Access;
 using OrleansKv.Topology.Ring;
 
@@ -64,6 +67,7 @@ internal static class NodeRedis
         services.AddSingleton<RangeOfKey>(static provider => key => provider.GetRequiredService<Peers>().RangeOf(key));
         services.AddSingleton<ProposersAbort>(static provider =>
             () => provider.GetRequiredService<Peers>().Level >= FeatureLevel.PeerProof);
+        services.AddSingleton<IPageStore, NodePages>();
         services.AddSingleton<MakeContent>(ValueChecksum.Create).AddSingleton<TransportSetup>(BudgetedListeners.AddTo);
         services.AddSingleton<INodeAccess, NodeAccess>().AddSingleton<TlsSetup>(DoorHttps.Configure).AddRedisListener(redis, limits);
     }
@@ -77,5 +81,20 @@ internal static class NodeRedis
         public ValueTask<AccessAnswer> FindAsync(string? text, CancellationToken cancellationToken) => lookup.CheckAtOnce(text) is { } known
             ? new(known)
             : grains.GetGrain<IAccessGrain>(0).CheckAsync(text is null ? null : new(text));
+    }
+
+    private sealed class NodePages(CollectionPages pages, Peers peers) : IPageStore
+    {
+        public TimeSpan LongestTimeout => peers.Options.MaxRequestTimeout;
+
+        public SemaphoreSlim LargeRuns => pages.Cache.LargeRuns;
+
+        public bool Allows(string bucket) => CollectionPages.AreAllowed(peers, bucket);
+
+        public PageSource SourceOf(ObjectKey key) => pages.Cache.SourceOf(key);
+
+        public Task<RequestError?> FetchAsync(ObjectKey key, PageSource source) => pages.FetchAsync(key, source);
+
+        public Task<RequestError?> StoreAsync(ObjectKey key, IEnumerable<KeyValuePair<PageId, byte[]>> all) => pages.StoreAsync(key, all);
     }
 }

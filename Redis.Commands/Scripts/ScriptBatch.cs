@@ -2,7 +2,7 @@ using OrleansKv.Redis.Commands.Values;
 
 namespace OrleansKv.Redis.Commands.Scripts;
 
-/// <summary>Like <see cref="KeyCommands.Run"/>, for commands among which there are scripts. All of those have the same effort.</summary>
+/// <summary>Like <see cref="KeyCommands.Run"/>, for commands among which there may be scripts. All of those have the same effort.</summary>
 /// <param name="Value">The key's next value.</param>
 /// <param name="IsChanged">Whether a watcher of the key must fail.</param>
 /// <param name="Replies">One for each command, and then the three arguments of each PUBLISH. Null if the effort was too small.</param>
@@ -18,6 +18,12 @@ internal sealed record ScriptBatch(StoredValue? Value, bool IsChanged, byte[][]?
 
     public static ScriptBatch Run(StoredValue? value, byte[][][] commands, CommandContext context)
     {
+        if (!Array.Exists(commands, ScriptCall.Is))
+        {
+            var plain = KeyCommands.Run(value, commands, context);
+            return new(plain.Value, plain.IsChanged, plain.Replies);
+        }
+
         var first = value?.ExpiresAt <= context.Now ? null : value;
         var key = new WorkingKey(first, context);
         var (replies, messages, isChanged, steps) = (new List<byte[]>(commands.Length), new List<byte[]>(), false, 0L);

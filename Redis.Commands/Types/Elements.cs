@@ -1,5 +1,5 @@
 using System.Globalization;
-using System.Numerics;
+using OrleansKv.Redis.Commands.Pages;
 using OrleansKv.Redis.Commands.Text;
 using OrleansKv.Redis.Commands.Values;
 using static OrleansKv.Redis.Commands.Text.Operands;
@@ -9,7 +9,7 @@ namespace OrleansKv.Redis.Commands.Types;
 /// <summary>What the commands of the four collections share.</summary>
 internal static class Elements
 {
-    private const long LeastPage = 1_000, HashSteps = 2;
+    private const long LeastPage = 1_000, UsualPage = 10, HashSteps = 2;
 
     public const string BadKeyCount = "ERR numkeys should be greater than 0";
     public const string BadLimit = "ERR LIMIT can't be negative";
@@ -84,7 +84,7 @@ internal static class Elements
     }
 
     /// <summary>
-    /// HSCAN, SSCAN and ZSCAN. Each call reads the whole value, so small pages would cost too much, and one call returns all. A large COUNT
+    /// HSCAN, SSCAN and ZSCAN. Each call reads the whole of a small collection, so one call returns all of it. A large COUNT
     /// is kept: scripts choose it so that a page fits into <c>unpack</c>.
     /// </summary>
     public static Reply ScanOf(WorkingKey key, KeyType type, byte[][] args, Func<Entry, Reply>? second)
@@ -101,9 +101,27 @@ internal static class Elements
             if (Is(args[i], "MATCH")) pattern = args[i + 1];
             else if (!Is(args[i], "COUNT") || (count = Integer(args[i + 1])) < 1) throw SyntaxError();
         }
-        var (page, next) = count >= LeastPage && items.Count > count ? PageOf(key.Budget, items, cursor, count) : (InOrder(items), 0);
+        var (page, next) = items is PagedCollection paged ? paged.ScanFrom(cursor, count > 0 ? count : UsualPage)
+            : count >= LeastPage && items.Count > count ? PageOf(key.Budget, items, cursor, count)
+            : (InOrder(items), 0);
         var found = page.Where(entry => pattern is null or [(byte)'*'] || Matches(key.Budget, pattern, entry.Name.Span));
         return Reply.Array(Reply.Bulk(Digits(next)), Reply.Array(second is null ? found.Select(Name) : Flat(found, second)));
+    }
+
+    /// <summary>So many random indexes. A negative count allows repeats.</summary>
+    public static int[] Pick(WorkingKey key, Collection items, long count)
+    {
+        var picks = new int[Math.Abs(count)];
+        // A Fisher-Yates shuffle that stores only what it has moved.
+        var moved = new Dictionary<int, int>();
+        for (var i = 0; i < picks.Length; i++)
+        {
+            var pick = key.Context.Random.Next(count < 0 ? 0 : i, items.Count);
+            picks[i] = moved.GetValueOrDefault(pick, pick);
+            if (count > 0) moved[pick] = moved.GetValueOrDefault(i, i);
+        }
+        items.Expect(picks.Distinct().Select(static index => (index, 1)));
+        return picks;
     }
 
     /// <summary>A cursor is a hash of names, so it holds while elements come and go.</summary>
@@ -111,18 +129,10 @@ internal static class Elements
     {
         budget.Spend(items.Count * HashSteps);
         var all = items.All();
-        var hashes = Array.ConvertAll(all, static entry => HashOf(entry.Name.Span));
+        var hashes = Array.ConvertAll(all, static entry => CollectionFormat.HashOf(entry.Name.Span));
         var left = hashes.Count(hash => hash >= cursor);
         var end = left <= count ? 1L << 32 : (long)cursor + 1 + (((1L << 32) - (long)cursor) * count / left);
         return ([.. all.Where((_, i) => hashes[i] >= cursor && hashes[i] < end)], end >> 32 == 0 ? end : 0);
-    }
-
-    /// <summary>The same on all nodes. The multiplication spreads the checksums of similar names.</summary>
-    private static uint HashOf(ReadOnlySpan<byte> name)
-    {
-        var crc = uint.MaxValue;
-        foreach (var each in name) crc = BitOperations.Crc32C(crc, each);
-        return crc * 0x9E3779B1;
     }
 
     private static bool Matches(Budget budget, byte[] pattern, ReadOnlySpan<byte> name)
@@ -141,15 +151,6 @@ internal static class Elements
         if (items.Count == 0) return [];
         if (count >= items.Count) return items.Type == KeyType.ZSet ? items.Slice(0, items.Count, isReversed: true) : InOrder(items);
         key.Budget.SpendOnRepeats(Math.Abs(count));
-        var sample = new Entry[Math.Abs(count)];
-        // A Fisher-Yates shuffle that stores only what it has moved.
-        var moved = new Dictionary<int, int>();
-        for (var i = 0; i < sample.Length; i++)
-        {
-            var pick = key.Context.Random.Next(count < 0 ? 0 : i, items.Count);
-            sample[i] = items[moved.GetValueOrDefault(pick, pick)];
-            if (count > 0) moved[pick] = moved.GetValueOrDefault(i, i);
-        }
-        return sample;
+        return Array.ConvertAll(Pick(key, items, count), index => items[index]);
     }
 }

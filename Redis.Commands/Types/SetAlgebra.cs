@@ -56,7 +56,8 @@ internal static class SetAlgebra
         foreach (var other in others.Distinct().Where(set => isInOthers || set.Count > 0))
         {
             budget.Spend(((long)entries.Length * Budget.Element) + (first.Size / Budget.BytesInStep));
-            entries = Array.FindAll(entries, entry => (other.IndexOf(entry.Name.Span) >= 0) == isInOthers);
+            other.Expect(entries.Select(static entry => entry.Name));
+            entries = Array.FindAll(entries, entry => other.Find(entry.Name.Span).HasValue == isInOthers);
         }
         return entries;
     }

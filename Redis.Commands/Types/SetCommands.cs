@@ -31,9 +31,9 @@ internal static class SetCommands
     public static Reply Pop(WorkingKey key, byte[][] args)
     {
         if (args.Length > 3) throw SyntaxError();
-        if (args.Length == 2) return key.Exists ? PopOne(key) : Reply.Null;
+        if (args.Length == 2) return key.Exists ? PopSome(key, 1)[0] : Reply.Null;
         var count = AtLeast(0, args[2], NotPositive);
-        if (count < key.Set.Count) return Reply.Set(Enumerable.Range(0, (int)count).Select(_ => PopOne(key)));
+        if (count < key.Set.Count) return Reply.Set(PopSome(key, count));
         var all = Members(key, args);
         key.Delete();
         return all;
@@ -51,12 +51,13 @@ internal static class SetCommands
 
     private static Reply Has(WorkingKey key, byte[] member) => Reply.Integer(key.Set.IndexOf(member) >= 0);
 
-    private static Reply PopOne(WorkingKey key)
+    private static Reply[] PopSome(WorkingKey key, long count)
     {
-        key.Budget.Spend(Budget.SortedElement);
-        var index = key.Context.Random.Next(key.Set.Count);
-        var member = Name(key.Set[index]);
-        key.Set.RemoveAt(index);
-        return member;
+        var set = key.Set;
+        key.Budget.Spend(count * Budget.SortedElement);
+        var picks = Pick(key, set, count);
+        var members = Array.ConvertAll(picks, index => Name(set[index]));
+        foreach (var index in picks.OrderDescending()) set.RemoveAt(index);
+        return members;
     }
 }

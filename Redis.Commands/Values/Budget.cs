@@ -18,11 +18,15 @@ internal sealed class Budget(long valueBytes)
     public const int BytesInStep = 32;
     public const int ReplyBytes = 64 << 20;
 
+    /// <summary>What a batch may read of the pages of large collections, and the largest collection that it may build at once.</summary>
+    public const int PageBytes = 128 << 20;
+
     // Each command may use this much, whatever the ones before it used. So cheap commands still run after a costly one.
     private const int OwnSteps = 1024;
     private const int OwnReplyBytes = 256;
 
     private long _replyBytes = Math.Max(ReplyBytes, valueBytes + OwnReplyBytes);
+    private long _pageBytes = PageBytes;
 
     public long Steps { get; private set; } = 128 * Math.Max(valueBytes, 1 << 20);
 
@@ -46,6 +50,17 @@ internal sealed class Budget(long valueBytes)
         var most = Math.Max(valueBytes, 1 << 20);
         if (elements > most) throw Exceeded($"ERR value is out of range, a reply may have {most} elements");
         Spend(elements * Element);
+    }
+
+    public void CheckPages(long bytes)
+    {
+        if (bytes > _pageBytes) throw Exceeded("ERR too much work on large collections at once, which may read 128 MiB; ask for less");
+    }
+
+    public void SpendOnPages(long bytes)
+    {
+        CheckPages(bytes);
+        _pageBytes -= bytes;
     }
 
     public void SpendOnReply(long bytes)

@@ -1,44 +1,54 @@
 namespace OrleansKv.Redis.Commands.Values;
 
-/// <summary>
-/// A hash, list, set or sorted set while a batch runs. It reads entries from the stored bytes, and allocates only for those that change.
-/// An entry's id is its offset there, and a new entry gets a higher id. So the ids of a hash or set, which only append, are in order.
-/// </summary>
-internal sealed class Collection
+/// <summary>A hash, list, set or sorted set while a batch runs. Commands see its entries by index, however it is stored.</summary>
+internal abstract class Collection(KeyType type, Budget budget)
 {
-    // Building the index costs about as much as this many scans.
-    private const int ScansBeforeIndex = 8;
+    public KeyType Type => type;
 
-    private readonly byte[] _stored;
-    private readonly Budget _budget;
-    private readonly BlockList _ids;
-    private readonly Dictionary<int, byte[]> _written = [];
-    private readonly Stack<(bool IsInsert, int Index, int Id, byte[]? Written)> _undo = [];
-    private HashSet<int>? _byName;
-    private int _scans;
-    private int _nextId;
+    public abstract int Count { get; }
 
-    public Collection(KeyType type, byte[]? stored, Budget budget)
+    /// <summary>The bytes of its entries, as they are stored.</summary>
+    public abstract long Size { get; }
+
+    /// <summary>The longest name or value that was added since the owner last reset this.</summary>
+    public int LongestAdded { get; set; }
+
+    protected Budget Budget => budget;
+
+    public abstract Entry this[int index] { get; }
+
+    /// <summary>-1 if no entry has the name.</summary>
+    public abstract int IndexOf(ReadOnlySpan<byte> name);
+
+    public abstract void Replace(int index, Entry entry);
+
+    public abstract void RemoveRange(int start, int count);
+
+    /// <summary>Keeps the edits since the last commit, and tells whether there were any.</summary>
+    public abstract bool Commit();
+
+    public abstract void RollBack();
+
+    public abstract byte[] Encode();
+
+    public virtual Entry? Find(ReadOnlySpan<byte> name) => IndexOf(name) is >= 0 and var index ? this[index] : null;
+
+    /// <summary>Announces names that will be looked up, so that their pages can be fetched together.</summary>
+    public virtual void Expect(IEnumerable<ReadOnlyMemory<byte>> names)
     {
-        (Type, _stored, _budget) = (type, stored ?? [CollectionFormat.Version], budget);
-        _ids = stored is null ? new() : CollectionFormat.OffsetsOf(type, stored);
-        Size = _nextId = _stored.Length;
     }
 
-    public KeyType Type { get; }
-
-    public int Count => _ids.Count;
-
-    /// <summary>In bytes, when encoded.</summary>
-    public long Size { get; private set; }
-
-    public Entry this[int index] => EntryOf(_ids[index], out _);
+    /// <summary>The same for runs of entries that will be read.</summary>
+    public virtual void Expect(IEnumerable<(int Start, int Count)> runs)
+    {
+    }
 
     public Entry[] All() => Slice(0, Count);
 
     public Entry[] Slice(int start, int count, bool isReversed = false)
     {
-        _budget.Spend((long)count * Budget.Element);
+        budget.Spend((long)count * Budget.Element);
+        if (count > 1) Expect([(start, count)]);
         var entries = new Entry[count];
         for (var i = 0; i < count; i++) entries[isReversed ? count - 1 - i : i] = this[start + i];
         return entries;
@@ -47,29 +57,9 @@ internal sealed class Collection
     public bool HasAt(int index, ReadOnlySpan<byte> name)
     {
         var own = this[index].Name.Span;
-        _budget.Spend(own.Length == name.Length ? 1 + own.Length / Budget.BytesInStep : 1);
+        budget.Spend(own.Length == name.Length ? 1 + own.Length / Budget.BytesInStep : 1);
         return own.SequenceEqual(name);
     }
-
-    /// <summary>-1 if no entry has the name.</summary>
-    public int IndexOf(ReadOnlySpan<byte> name)
-    {
-        if (Type == KeyType.List || (_scans++ < ScansBeforeIndex && _budget.Steps > Size))
-        {
-            for (var i = 0; i < Count; i++)
-                if (HasAt(i, name)) return i;
-            return -1;
-        }
-        if (_byName is null)
-        {
-            _byName = new(Count, new NameComparer(this));
-            for (var i = 0; i < Count; i++) _byName.Add(_ids[i]);
-        }
-        if (!_byName.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out var id)) return -1;
-        return Type == KeyType.ZSet ? RankOf(EntryOf(id, out _)) : Search(0, index => _ids[index] >= id);
-    }
-
-    public Entry? Find(ReadOnlySpan<byte> name) => IndexOf(name) is >= 0 and var index ? this[index] : null;
 
     /// <summary>Binary search for the index from which on the condition holds. <see cref="Count"/> if there is none.</summary>
     public int Search(int low, Func<int, bool> holds)
@@ -83,20 +73,18 @@ internal sealed class Collection
         return low;
     }
 
-    /// <summary>At the end, or at its place in a sorted set. Like Redis' small sorted sets, that stores -0 as 0.</summary>
+    /// <summary>At the end of a list, and otherwise at its place. Like Redis' small sorted sets, that stores -0 as 0.</summary>
     public void Add(Entry entry)
     {
-        if (Type != KeyType.ZSet) Insert(Count, entry);
-        else Insert(RankOf(entry), entry.Score == 0 ? Entry.Scored(entry.Name, 0) : entry);
+        Admit(entry);
+        Place(index: null, type == KeyType.ZSet && entry.Score == 0 ? Entry.Scored(entry.Name, 0) : entry);
     }
 
-    public void Insert(int index, Entry entry) => Insert(index, _nextId++, entry);
-
-    public void Replace(int index, Entry entry)
+    /// <summary>For a list.</summary>
+    public void Insert(int index, Entry entry)
     {
-        var id = _ids[index];
-        RemoveAt(index);
-        Insert(index, id, entry);
+        Admit(entry);
+        Place(index, entry);
     }
 
     /// <summary>Sets a field of a hash, and tells whether it is new.</summary>
@@ -108,12 +96,7 @@ internal sealed class Collection
         return index < 0;
     }
 
-    public void RemoveAt(int index) => _undo.Push((false, index, _ids[index], Unlink(index)));
-
-    public void RemoveRange(int start, int count)
-    {
-        for (var i = start + count - 1; i >= start; i--) RemoveAt(i);
-    }
+    public void RemoveAt(int index) => RemoveRange(index, 1);
 
     /// <summary>Removes up to so many entries from one end, and returns the outermost first.</summary>
     public Entry[] Pop(long most, bool fromEnd)
@@ -125,109 +108,19 @@ internal sealed class Collection
         return entries;
     }
 
-    /// <summary>Keeps the edits since the last commit, and tells whether there were any.</summary>
-    public bool Commit()
+    /// <summary>Without an index, as <see cref="Add"/> says.</summary>
+    protected abstract void Place(int? index, Entry entry);
+
+    protected void Admit(Entry entry)
     {
-        var isEdited = _undo.Count > 0;
-        _undo.Clear();
-        return isEdited;
+        budget.Spend(Budget.Element + entry.Name.Length / Budget.BytesInStep);
+        LongestAdded = Math.Max(LongestAdded, Math.Max(entry.Name.Length, type == KeyType.Hash ? entry.Value.Length : 0));
     }
 
-    public void RollBack()
+    protected int Scan(ReadOnlySpan<byte> name)
     {
-        while (_undo.TryPop(out var edit))
-        {
-            if (edit.IsInsert) Unlink(edit.Index);
-            else Link(edit.Index, edit.Id, edit.Written);
-        }
-    }
-
-    public byte[] Encode()
-    {
-        var bytes = new byte[Size];
-        var firstWritten = _written.Count == 0 ? int.MaxValue : _written.Keys.Min();
-        // Unchanged neighbors are copied as one run. The first run starts with the version.
-        int at = 0, start = 0, end = 1;
-        foreach (var block in _ids.Blocks)
-        {
-            foreach (var id in block)
-            {
-                var written = id < firstWritten ? null : _written.GetValueOrDefault(id);
-                if (id != end || written is not null)
-                {
-                    Append(_stored.AsSpan(start..end));
-                    Append(written);
-                    start = end = written is null ? id : 0;
-                }
-                if (written is null) end = CollectionFormat.EndOf(Type, _stored, id);
-            }
-        }
-        Append(_stored.AsSpan(start..end));
-        return bytes;
-
-        void Append(ReadOnlySpan<byte> part)
-        {
-            part.CopyTo(bytes.AsSpan(at));
-            at += part.Length;
-        }
-    }
-
-    private int RankOf(Entry entry) => Search(0, index => this[index].CompareTo(entry) >= 0);
-
-    private Entry EntryOf(int id, out ReadOnlySpan<byte> encoded)
-    {
-        var (bytes, start) = _written.Count > 0 && _written.TryGetValue(id, out var written) ? (written, 0) : (_stored, id);
-        var end = start;
-        var entry = CollectionFormat.Read(Type, bytes, ref end);
-        encoded = bytes.AsSpan(start..end);
-        return entry;
-    }
-
-    private void Insert(int index, int id, Entry entry)
-    {
-        _budget.Spend(Budget.Element + entry.Name.Length / Budget.BytesInStep);
-        Link(index, id, CollectionFormat.Encode(Type, entry));
-        _undo.Push((true, index, id, null));
-    }
-
-    private void Link(int index, int id, byte[]? written)
-    {
-        if (written is not null) _written[id] = written;
-        _ids.Insert(index, id);
-        _byName?.Add(id);
-        EntryOf(id, out var encoded);
-        Size += encoded.Length;
-    }
-
-    private byte[]? Unlink(int index)
-    {
-        var id = _ids[index];
-        EntryOf(id, out var encoded);
-        Size -= encoded.Length;
-        _byName?.Remove(id);
-        _ids.RemoveAt(index);
-        _written.Remove(id, out var written);
-        return written;
-    }
-
-    // HashCode has a random seed, so clients cannot choose colliding names. The index is never enumerated, so results do not depend on it.
-    private sealed class NameComparer(Collection owner) : IEqualityComparer<int>, IAlternateEqualityComparer<ReadOnlySpan<byte>, int>
-    {
-        public bool Equals(int x, int y) => Equals(NameOf(x), y);
-
-        public bool Equals(ReadOnlySpan<byte> name, int id) => name.SequenceEqual(NameOf(id));
-
-        public int GetHashCode(int id) => GetHashCode(NameOf(id));
-
-        public int GetHashCode(ReadOnlySpan<byte> name)
-        {
-            var hash = new HashCode();
-            hash.AddBytes(name);
-            return hash.ToHashCode();
-        }
-
-        public int Create(ReadOnlySpan<byte> name) => throw new NotSupportedException("Entries are added by id.");
-
-        private ReadOnlySpan<byte> NameOf(int id) => owner.EntryOf(id, out _).Name.Span;
+        for (var i = 0; i < Count; i++)
+            if (HasAt(i, name)) return i;
+        return -1;
     }
 }

@@ -53,6 +53,14 @@ internal static class CollectionFormat
         _ => KeyType.String,
     };
 
+    /// <summary>Orders the cursors of scans, and the pages of names. The multiplication spreads the checksums of similar names.</summary>
+    public static uint HashOf(ReadOnlySpan<byte> name)
+    {
+        var crc = uint.MaxValue;
+        foreach (var each in name) crc = BitOperations.Crc32C(crc, each);
+        return crc * 0x9E3779B1;
+    }
+
     /// <summary>Checks a value, and finds where each entry starts.</summary>
     public static BlockList OffsetsOf(KeyType type, byte[] bytes)
     {
@@ -83,8 +91,9 @@ internal static class CollectionFormat
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int EndOf(KeyType type, byte[] bytes, int at)
     {
-        Skip(bytes, ReadLength(bytes, ref at), ref at);
-        if (type is KeyType.Hash or KeyType.ZSet) Skip(bytes, type == KeyType.Hash ? ReadLength(bytes, ref at) : sizeof(double), ref at);
+        Skip(bytes.Length, ReadLength(bytes, ref at), ref at);
+        if (type is KeyType.Hash or KeyType.ZSet)
+            Skip(bytes.Length, type == KeyType.Hash ? ReadLength(bytes, ref at) : sizeof(double), ref at);
         return at;
     }
 
@@ -98,9 +107,9 @@ internal static class CollectionFormat
         return bytes;
     }
 
-    private static int SizeOfLength(int length) => BitOperations.Log2((uint)length) / 7 + 1;
+    public static int SizeOfLength(long length) => BitOperations.Log2((ulong)length) / 7 + 1;
 
-    private static Span<byte> WriteLength(Span<byte> target, int length)
+    public static Span<byte> WriteLength(Span<byte> target, long length)
     {
         var at = 0;
         for (; length >= 0x80; length >>= 7) target[at++] = (byte)(length | 0x80);
@@ -109,10 +118,10 @@ internal static class CollectionFormat
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static long ReadLength(byte[] bytes, ref int at)
+    public static long ReadLength(ReadOnlySpan<byte> bytes, ref int at)
     {
         var length = 0L;
-        for (var shift = 0; shift < 35 && at < bytes.Length; shift += 7)
+        for (var shift = 0; shift < 63 && at < bytes.Length; shift += 7)
         {
             length |= (bytes[at] & 0x7FL) << shift;
             if (bytes[at++] < 0x80) return length;
@@ -121,15 +130,15 @@ internal static class CollectionFormat
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static ReadOnlyMemory<byte> Take(byte[] bytes, long length, ref int at)
+    public static ReadOnlyMemory<byte> Take(ReadOnlyMemory<byte> bytes, long length, ref int at)
     {
-        Skip(bytes, length, ref at);
-        return new(bytes, at - (int)length, (int)length);
+        Skip(bytes.Length, length, ref at);
+        return bytes.Slice(at - (int)length, (int)length);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void Skip(byte[] bytes, long length, ref int at) => at += length <= bytes.Length - at ? (int)length : throw Damaged();
+    private static void Skip(int end, long length, ref int at) => at += length <= end - at ? (int)length : throw Damaged();
 
-    private static CommandException Damaged() =>
+    public static CommandException Damaged() =>
         new("ERR the value has the media type of a collection, but not a format that this node can read; SET or DEL replaces it");
 }

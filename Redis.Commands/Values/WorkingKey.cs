@@ -1,3 +1,4 @@
+using OrleansKv.Redis.Commands.Pages;
 using OrleansKv.Redis.Commands.Text;
 
 namespace OrleansKv.Redis.Commands.Values;
@@ -30,8 +31,11 @@ internal sealed class WorkingKey(StoredValue? stored, CommandContext context)
 
     public long? ExpiresAt => _state.ExpiresAt;
 
-    /// <summary>The bytes that count toward the limit of a value.</summary>
-    public long Size => _state.Items?.Size ?? _state.Length;
+    /// <summary>The bytes of a string, or of all entries of a collection.</summary>
+    public long Size => _state.Items?.Size ?? (IsPaged ? PagedHead.SizeOf(_state.Bytes!) : _state.Length);
+
+    /// <summary>About what its value takes in memory. The pages that a large collection reads are bounded by the budget.</summary>
+    public long HeldBytes => IsPaged ? _state.Length : Size;
 
     /// <summary>Empty if the key is missing.</summary>
     public ReadOnlyMemory<byte> String =>
@@ -44,6 +48,8 @@ internal sealed class WorkingKey(StoredValue? stored, CommandContext context)
     public Collection Set => As(KeyType.Set);
 
     public Collection SortedSet => As(KeyType.ZSet);
+
+    private bool IsPaged => Type > KeyType.String && PagedHead.Is(_state.Bytes, _state.MediaType);
 
     /// <summary>Runs a command wholly or not at all.</summary>
     public byte[] Run(KeyCommand command, byte[][] args)
@@ -63,9 +69,14 @@ internal sealed class WorkingKey(StoredValue? stored, CommandContext context)
         }
         catch (CommandException error)
         {
-            RollBack();
-            _peers?.ForEach(static peer => peer.RollBack());
+            RollBackAll();
             return error.Reply.Encode(Context.IsResp3);
+        }
+        catch (PagesNeededException)
+        {
+            RollBackAll();
+            if (Guess(args) is { } refusal) return refusal.Encode(Context.IsResp3);
+            throw;
         }
     }
 
@@ -82,14 +93,26 @@ internal sealed class WorkingKey(StoredValue? stored, CommandContext context)
     public StoredValue? ToValue()
     {
         if (!Exists) return null;
-        if (_state.Items is { } items) return new(items.Encode(), _state.MediaType ?? CollectionFormat.MediaTypeOf(Type), ExpiresAt);
-        return new(_state.Bytes!.Length == _state.Length ? _state.Bytes : _state.Bytes[.._state.Length], _state.MediaType, ExpiresAt);
+        var bytes = _state.Items is { } items ? Encode(items)
+            : _state.Bytes!.Length == _state.Length ? _state.Bytes
+            : _state.Bytes[.._state.Length];
+        var mediaType = _state.MediaType ?? (_state.Items is null ? null : CollectionFormat.MediaTypeOf(Type));
+        return new(bytes, mediaType, ExpiresAt) { Pages = stored?.Pages };
     }
 
     /// <summary>Replaces any value by that of another key, with its expiry and media type.</summary>
     public void CopyFrom(WorkingKey source)
     {
-        CheckSize(source.Size);
+        if (source.IsPaged)
+        {
+            // Pages belong to their key, so the copy takes them all along.
+            var whole = ((PagedCollection)source.As(source.Type)).EncodeWhole();
+            Budget.Spend(whole.Length / Budget.BytesInStep);
+            _state = StateOf(new(whole, source._state.MediaType, source.ExpiresAt)) with { IsChanged = true };
+            return;
+        }
+
+        CheckSize(source.Size, isCollection: source.Type != KeyType.String);
         Budget.Spend((source.Size / Budget.BytesInStep) + (source._state.Items?.Count ?? 0));
         _state = StateOf(source.ToValue()) with { IsChanged = true };
         // The two may share their bytes now.
@@ -99,11 +122,13 @@ internal sealed class WorkingKey(StoredValue? stored, CommandContext context)
     /// <summary>A missing key gives an empty collection. After the command, the key exists if its collection has entries.</summary>
     public Collection As(KeyType type)
     {
-        if (!Exists) return _state.Items ??= new(type, null, Budget);
+        if (!Exists) return _state.Items ??= new FlatCollection(type, null, Budget);
         if (Type != type) throw WrongType();
         if (_state.Items is { } items) return items;
-        Budget.Spend(_state.Length);
-        return _before.Items = _state.Items = new(type, _state.Bytes, Budget);
+        Budget.Spend(IsPaged ? _state.Length / Budget.BytesInStep : _state.Length);
+        return _before.Items = _state.Items = IsPaged
+            ? PagedCollection.Read(type, _state.Bytes!, stored?.Pages, Budget)
+            : new FlatCollection(type, _state.Bytes, Budget);
     }
 
     /// <summary>Counts as a change, where Redis counts one although the value stays.</summary>
@@ -132,7 +157,7 @@ internal sealed class WorkingKey(StoredValue? stored, CommandContext context)
         foreach (var entry in entries)
         {
             items.Add(entry);
-            if (items.Size > _before.Length) CheckSize(items.Size);
+            if (items.Size > _sizeBefore) CheckSize(items.Size, isCollection: true);
         }
         return Reply.Integer(items.Count);
     }
@@ -176,11 +201,53 @@ internal sealed class WorkingKey(StoredValue? stored, CommandContext context)
     {
         (_before, _sizeBefore) = (_state, Size);
         _overwritten?.Clear();
+        _state.Items?.LongestAdded = 0;
     }
 
     private void CheckGrowth()
     {
-        if (_state.Items is { Count: > 0 } items && items.Size > _sizeBefore) CheckSize(items.Size);
+        if (_state.Items is not { Count: > 0 } items) return;
+        if (items is FlatCollection && items.Size > _sizeBefore) CheckSize(items.Size, isCollection: true);
+        if (items is PagedCollection || Context.MayPage) CheckSize(items.LongestAdded);
+    }
+
+    /// <summary>Changes its form where it has crossed a bound.</summary>
+    private byte[] Encode(Collection items)
+    {
+        var most = Math.Min(PagedCollection.FlatBytes, Context.MaxValueBytes);
+        if (items is FlatCollection && Context.MayPage && IsChanged && items.Size > most)
+            return PagedCollection.HeadOf(Type, [.. Enumerable.Range(0, items.Count).Select(index => items[index])]);
+        try
+        {
+            if (items is PagedCollection paged && IsChanged && items.Size <= most / 4 && paged.IsAtHand()) return paged.EncodeFlat();
+        }
+        catch (CommandException)
+        {
+            // The budget is spent, or a page is damaged. The commands have succeeded all the same.
+            return items.Encode();
+        }
+
+        return items.Encode();
+    }
+
+    /// <summary>The error if the command is sure to fail once it has its pages.</summary>
+    private Reply? Guess(byte[][] args)
+    {
+        try
+        {
+            if (_peers is not [_, ..]) (_state.Items as PagedCollection)?.Guess(args);
+            return null;
+        }
+        catch (CommandException error)
+        {
+            return Budget.IsExceeded ? error.Reply : null;
+        }
+    }
+
+    private void RollBackAll()
+    {
+        RollBack();
+        _peers?.ForEach(static peer => peer.RollBack());
     }
 
     private void RollBack()
@@ -198,11 +265,14 @@ internal sealed class WorkingKey(StoredValue? stored, CommandContext context)
         else _state.Type = items.Type;
     }
 
-    private void CheckSize(long bytes)
+    private void CheckSize(long bytes, bool isCollection = false)
     {
-        if (bytes > Context.MaxValueBytes)
-            throw new CommandException($"ERR value exceeds maximum allowed size of {Context.MaxValueBytes} bytes (MaxValueBytes)"
-                + (_state.Items is null ? "" : "; this limit is for a whole collection"));
+        var isBuilt = isCollection && Context.MayPage;
+        if (bytes <= (isBuilt ? Budget.PageBytes : Context.MaxValueBytes)) return;
+        throw new CommandException(isBuilt
+            ? $"ERR value exceeds maximum allowed size of {Budget.PageBytes} bytes for a collection that is built at once"
+            : $"ERR value exceeds maximum allowed size of {Context.MaxValueBytes} bytes (MaxValueBytes)"
+                + (isCollection && _state.Items is not null ? "; this limit is for a whole collection" : ""));
     }
 
     private static CommandException WrongType() => new("WRONGTYPE Operation against a key holding the wrong kind of value");

@@ -22,7 +22,7 @@ internal sealed class WorkingKeys(Func<ScriptKey, StoredValue?> read, int databa
     /// <summary>The key that was refused last.</summary>
     public ScriptKey? Wanted { get; private set; }
 
-    public long ChangedBytes => _keys.Values.Sum(static key => key.IsChanged ? key.Size : 0);
+    public long ChangedBytes => _keys.Values.Sum(static key => key.IsChanged ? key.HeldBytes : 0);
 
     public IEnumerable<(ScriptKey Key, StoredValue? Value)> Changes =>
         _keys.Where(static pair => pair.Value.IsChanged).Select(static pair => (pair.Key, pair.Value.ToValue()));

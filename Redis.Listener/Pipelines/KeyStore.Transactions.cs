@@ -13,6 +13,9 @@ internal sealed record KeysPlan((ScriptKey Key, ImmutableArray<RegisterOperation
 {
     /// <summary>If the batch only reads, this runs after the transaction, which then needs no locks.</summary>
     public Func<ImmutableArray<RegisterAnswer?>, ValueTask<ImmutableArray<KeySteps>?>>? Then { get; init; }
+
+    /// <summary>Null for the node's default.</summary>
+    public TimeSpan? Timeout { get; init; }
 }
 
 internal sealed partial class KeyStore
@@ -74,7 +77,13 @@ internal sealed partial class KeyStore
             if (!places.IsAcquired || !caller.Wants(plan.Batch)) return new(Closed.Error, []);
             if (OutageOf(keys, arrivedAt) is { } shared) return shared;
             var room = Math.Min(_room.AllowanceOf(reserved, keys.Length), most);
-            var bounded = new TransactionPlan(keys) { MaxBytes = room, Then = onlyReads ? null : plan.Then, Place = caller.Place };
+            var bounded = new TransactionPlan(keys)
+            {
+                MaxBytes = room,
+                Then = onlyReads ? null : plan.Then,
+                Place = caller.Place,
+                Timeout = plan.Timeout,
+            };
             var result = await transactions.RunAsync(bounded, CancellationToken.None).AsTask().WaitAsync(_stopped.Token);
             if (onlyReads && result.Error is null && plan.Then is { } then) await then(result.Answers);
             if (result.Error is { Code: KvErrorCode.QuorumNotMet, Needed: > 0 }) FindOutage(plan, arrivedAt, caller);

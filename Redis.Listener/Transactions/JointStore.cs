@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.Redis.Commands.Pages;
 using OrleansKv.Redis.Listener.Pipelines;
 using OrleansKv.Redis.Listener.PubSub;
 using OrleansKv.Redis.Listener.Scripts;
@@ -14,16 +15,21 @@ namespace OrleansKv.Redis.Listener.Transactions;
 /// </summary>
 internal sealed class JointStore(
     KeyStore store, StoredValues stored, ScriptLanes lanes, ScriptThreads threads, ScriptHabits habits, Channels channels,
-    NodeLimits limits, RedisOptions options, TimeProvider time, ILogger<KeyStore> logger)
+    IPageStore pageStore, NodeLimits limits, RedisOptions options, TimeProvider time, ILogger<KeyStore> logger)
 {
     /// <summary>So many runs may look for keys however slow the node is. More may follow within a request's time.</summary>
     private const int AssuredRuns = 32;
+
+    /// <summary>Changed values of up to this size take their new pages along in the transaction.</summary>
+    private const int InlineBytes = 256 << 10;
 
     private static readonly CommandResult KeysNotFound = new(
         new RequestError(KvErrorCode.Overloaded, "Each run asked for other keys. Pass a script's keys in KEYS.").NotDone());
 
     /// <summary>A move between two values of the largest size always fits.</summary>
     private long MaxWrittenBytes => Math.Max(TransactionRequest.MaxBytes, 2L * limits.MaxValueBytes);
+
+    private RequestError TooLarge => Refusal(KeyBatch.TooManyBytesOf(MaxWrittenBytes));
 
     public async ValueTask<CommandResult> RunAsync(KeyBatch batch, long arrivedAt, StoreCaller caller)
     {
@@ -56,6 +62,8 @@ internal sealed class JointStore(
     {
         var (named, began, terms) = (batch.Keys, time.GetTimestamp(), batch.FirstScript);
         KeySetBatch? earlier = null;
+        using var pages = new JointPages(pageStore, store.KeyOf);
+        var hasMetAbsent = false;
         // On arrival a script counted as one request, since it might use only one key.
         var paid = batch.Commands.Sum(static each => Math.Max(1, each.Names.Length));
         for (var runs = 1; ; runs++)
@@ -69,7 +77,21 @@ internal sealed class JointStore(
                 await caller.Replies.WhenNotFull();
             }
 
-            var (error, ran) = await RunOnceAsync(batch, effort, earlier, arrivedAt, caller);
+            var (error, ran) = await RunOnceAsync(batch, effort, earlier, pages, arrivedAt, caller);
+            if (pages.MustBecomeLarge)
+            {
+                caller.Place?.Dispose();
+                await pages.BecomeLargeAsync();
+                continue;
+            }
+
+            if (batch.OnlyReads && pages.HasAbsent && !hasMetAbsent)
+            {
+                pages.Forget();
+                hasMetAbsent = true;
+                continue;
+            }
+
             if (terms is not null && ScriptTerms.After(terms, error, ran is { NeedsEffort: true }) is { } next)
             {
                 if (ScriptTerms.MustRunSingly(terms = next, batch.Commands.Length)) return ScriptTerms.TooMuch;
@@ -99,12 +121,13 @@ internal sealed class JointStore(
 
     /// <summary>Returns an error or a run. A run that has replies and met no limit has committed.</summary>
     private async Task<(RequestError? Error, KeySetBatch? Ran)> RunOnceAsync(
-        KeyBatch batch, ScriptEffort effort, KeySetBatch? earlier, long arrivedAt, StoreCaller caller)
+        KeyBatch batch, ScriptEffort effort, KeySetBatch? earlier, JointPages pages, long arrivedAt, StoreCaller caller)
     {
         using var lane = effort == ScriptEffort.Small ? null : await lanes.EnterAsync(effort, caller);
         if (lane is null && effort != ScriptEffort.Small) return (ScriptTerms.Busy.Error, null);
         (RequestError? Error, KeySetBatch? Ran) last = default;
-        var result = await store.RunAsync(new KeysPlan([.. ReadsOf(batch)], batch) { Then = ThenAsync }, arrivedAt, caller);
+        var plan = new KeysPlan([.. ReadsOf(batch)], batch) { Then = ThenAsync, Timeout = pages.Timeout };
+        var result = await store.RunAsync(plan, arrivedAt, caller);
         return result.Error is null ? last : (result.Error, null);
 
         async ValueTask<ImmutableArray<KeySteps>?> ThenAsync(ImmutableArray<RegisterAnswer?> answers)
@@ -113,13 +136,23 @@ internal sealed class JointStore(
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             try
             {
-                var values = batch.Keys.Index().ToDictionary(key => key.Item, key => stored.Read(answers[key.Index]!.Steps!.Value[^1]));
-                var ran = await RunCommandsAsync(batch, values, effort, earlier);
-                var fits = !ran.IsTooLarge && ran.Changes.Sum(static change => change.Value?.Bytes.LongLength) <= MaxWrittenBytes;
-                last = fits ? (null, ran) : (Refusal(KeyBatch.TooManyBytesOf(MaxWrittenBytes)), null);
-                if (last.Ran is not { Replies: not null, LimitError: null }) return null;
+                var values = batch.Keys.Index().ToDictionary(
+                    key => key.Item, key => pages.WithPages(key.Item, stored.Read(answers[key.Index]!.Steps!.Value[^1])));
+                last = await RunCommandsAsync(batch, values, effort, earlier, pages);
+                if (last.Ran is { IsTooLarge: true }) last = (TooLarge, null);
+                if (last.Ran is not { Replies: not null, LimitError: null } ran) return null;
+                var (failure, changes) = await pages.SpillAsync(ran.Changes, InlineBytes);
+                if (failure is null && !pages.MustBecomeLarge && changes.Sum(static each => each.Value?.Bytes.LongLength) > MaxWrittenBytes)
+                    failure = TooLarge;
+                if (failure is not null || pages.MustBecomeLarge)
+                {
+                    last = (failure, null);
+                    return null;
+                }
+
                 var mayGrow = Array.Exists(batch.Commands, static each => each.Effect == CommandEffect.Grows);
-                return [.. ran.Changes.Select(to => new KeySteps(store.KeyOf(to.Key), stored.Write(values[to.Key], to.Value, mayGrow)))];
+                return [.. changes.Select(to =>
+                    new KeySteps(store.KeyOf(to.Key), stored.Write(values[to.Key], to.Value, mayGrow, to.HasNewPages)))];
             }
             catch (Exception exception)
             {
@@ -131,15 +164,32 @@ internal sealed class JointStore(
         }
     }
 
-    private ValueTask<KeySetBatch> RunCommandsAsync(
-        KeyBatch batch, Dictionary<ScriptKey, StoredValue?> values, ScriptEffort effort, KeySetBatch? earlier)
+    /// <summary>Runs them until they have their pages. Returns neither an error nor a run if the batch must become large.</summary>
+    private async ValueTask<(RequestError? Error, KeySetBatch? Ran)> RunCommandsAsync(
+        KeyBatch batch, Dictionary<ScriptKey, StoredValue?> values, ScriptEffort effort, KeySetBatch? earlier, JointPages pages)
     {
-        var context = new CommandContext(threads.ReadClock() / 1_000, limits.MaxValueBytes, batch.IsResp3, Random.Shared);
+        var context = new CommandContext(threads.ReadClock() / 1_000, limits.MaxValueBytes, batch.IsResp3, Random.Shared)
+        {
+            MayPage = pages.Allows(batch.Keys),
+            Clock = threads.ReadClock,
+        };
         var bounds = new KeySetLimits(options.Databases, KeyBatch.MaxKeys, limits.MaxKeyBytes);
-        // A long script ends early enough for its writes and the commit.
-        return effort == ScriptEffort.Small ? new(Run(null)) : new(threads.RunAsync(effort, limits.RequestTimeout * 3 / 5, Run));
+        // With other random numbers, each run would need other pages.
+        earlier ??= KeySetBatch.WithSeed(context.Random.Next());
+        while (true)
+        {
+            try
+            {
+                // A long script ends early enough for its writes and the commit.
+                var timeout = limits.RequestTimeout * 3 / 5;
+                return (null, effort == ScriptEffort.Small ? Run(null) : await threads.RunAsync(effort, timeout, Run));
+            }
+            catch (PagesNeededException)
+            {
+                if (await pages.FetchAsync() is var error && (error is not null || pages.MustBecomeLarge)) return (error, null);
+            }
+        }
 
-        KeySetBatch Run(ScriptStop? stop) =>
-            KeySetBatch.Run(values, batch.Commands, context with { Clock = threads.ReadClock, Stop = stop }, bounds, earlier);
+        KeySetBatch Run(ScriptStop? stop) => KeySetBatch.Run(values, batch.Commands, context with { Stop = stop }, bounds, earlier);
     }
 }

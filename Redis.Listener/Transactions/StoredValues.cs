@@ -22,12 +22,13 @@ internal sealed class StoredValues(MakeContent make)
             : throw new InvalidDataException("A value did not match its checksum on arrival.");
     }
 
-    public ImmutableArray<RegisterOperation> Write(StoredValue? before, StoredValue? after, bool mayGrow)
+    public ImmutableArray<RegisterOperation> Write(StoredValue? before, StoredValue? after, bool mayGrow, bool hasNewPages)
     {
         // A key that was created and deleted again has changed for those who watch it.
         if (after is null) return before is null ? [new(RegisterAction.Shrink) { Content = make([], null, null) }, Delete] : [Delete];
         var content = make(ImmutableCollectionsMarshal.AsImmutableArray(after.Bytes), after.MediaType, after.ExpiresAt);
-        var shrinks = !mayGrow && after.Bytes.Length <= before?.Bytes.Length;
-        return [new(shrinks ? RegisterAction.Shrink : RegisterAction.Put) { Content = content }];
+        var shrinks = !mayGrow && after.Size <= before?.Size;
+        var amount = hasNewPages ? RegisterOperation.FollowsPages : after.IsPaged ? RegisterOperation.KeepsPages : 0;
+        return [new(shrinks ? RegisterAction.Shrink : RegisterAction.Put) { Content = content, Amount = amount }];
     }
 }

@@ -7,6 +7,7 @@ using OrleansKv.Commands.Backup;
 using OrleansKv.Commands.Data.Files;
 using OrleansKv.Commands.Data.Screen;
 using OrleansKv.DataTypes;
+using OrleansKv.Redis.Commands.Pages;
 
 namespace OrleansKv.Commands.Data.Export;
 
@@ -118,6 +119,12 @@ internal static class BucketExport
             if (rows.Current.Entry is not { } entry)
                 throw new CommandException(
                     $"The cluster's list of the keys of {bucket} cannot be read: line {rows.Current.Line}, {rows.Current.Problem}");
+            if (entry.Values.Any(static value => PagedHead.Is(value.Bytes.Span, value.ContentType)))
+            {
+                unread.Add($"{bucket}: '{TerminalText.OneLine(entry.Key)}' is a Redis collection that only a backup can hold.");
+                continue;
+            }
+
             var isLiteral = properties.Type is null && entry.Values.Any(static value => value.ContentType == DataText.OperationMediaType);
             await write(entry with { IsLiteral = isLiteral, Values = [.. entry.Values.Select(value => Plain(value, never))] });
         }

@@ -101,7 +101,7 @@ internal sealed partial class RedisScan(RedisConnection server, ImportLimits lim
         if (line[0] == '-') return Unread("DUMP", line[1..]);
         if (RedisConnection.LengthOf(line, '$') is not (>= 0 and var length)) return default;
         var input = new RdbInput(server.Input, length, cancellationToken);
-        var value = new RdbReader(input, limits.MaxValueBytes, clock()) { Omissions = Omissions }.ReadDump();
+        var value = new RdbReader(input, limits.MaxValueBytes, clock(), limits.MaxCollectionBytes) { Omissions = Omissions }.ReadDump();
         input.Skip(length - input.Position);
         return value;
     }

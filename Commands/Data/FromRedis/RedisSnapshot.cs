@@ -30,7 +30,7 @@ internal static class RedisSnapshot
         var isCompressed = file.ReadByte() == 0x1F;
         file.Position = 0;
         var bytes = isCompressed ? new GZipStream(file, CompressionMode.Decompress, leaveOpen: true) : file;
-        return new(new RdbInput(bytes, long.MaxValue, cancellationToken), limits.MaxValueBytes, limits.Now);
+        return new(new RdbInput(bytes, long.MaxValue, cancellationToken), limits.MaxValueBytes, limits.Now, limits.MaxCollectionBytes);
     }
 
     /// <summary>Gets a snapshot as a replica would. The connection is of no use afterwards.</summary>

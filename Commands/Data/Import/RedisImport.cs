@@ -93,7 +93,10 @@ internal sealed class RedisImport(
         {
             Warn($"The keys are checked against the default limits, because the cluster did not tell its own: {failure.Message}");
             var (prefix, count) = DatabaseNames.Default;
-            _limits = new(prefix, count, new CoordinationOptions().MaxValueBytes, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+            _limits = new(prefix, count, new CoordinationOptions().MaxValueBytes, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
+            {
+                MaxCollectionBytes = ImportLimits.LargestCollection,
+            };
         }
 
         _sinceLimits.Start();

@@ -34,7 +34,7 @@ internal static class ScrubText
         if (!withResults || !results.Exists(static result => result.Lost > 0)) yield break;
         yield return "No replica has a sound copy of these keys. Write them again, delete them, or restore them from a backup:";
         foreach (var (bucket, key) in results.SelectMany(static result => result.LostKeys).Distinct())
-            yield return $"  {bucket} {(PartitionNames.IsHead(key) ? HeadText(PartitionNames.PrefixOfHead(key)) : key)}";
+            yield return $"  {bucket} {(PartitionNames.IsHead(key) ? HeadText(PartitionNames.PrefixOfHead(key)) : OwnerText(key))}";
         if (results.Exists(static result => result.Lost > result.LostKeys.Length)) yield return "  The next scrub may name more.";
     }
 
@@ -64,4 +64,6 @@ internal static class ScrubText
         < 172_800 => Invariant($"{seconds / 3_600} h"),
         _ => Invariant($"{seconds / 86_400} days"),
     };
+
+    private static string OwnerText(string key) => PartitionNames.IsPage(key) ? $"{PartitionNames.OwnerOf(key)} (a page of it)" : key;
 }

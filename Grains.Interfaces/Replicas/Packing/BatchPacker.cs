@@ -115,8 +115,9 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
     private BatchPacker Add(Proposal? proposal) => proposal is null ? Add(false) : Add(true)
         .Add(proposal.Ballot).Add(proposal.Written.Value).Add(proposal.Content).Add(proposal.Notes);
 
-    /// <summary>2 in the place of the flag marks a transaction. Release 0.3.0 reads any number but 0 as true.</summary>
-    private BatchPacker Add(CommandBatch? batch) => batch is null ? Add(false) : Add(batch.IsTransaction ? 2L : 1L)
+    /// <summary>The flag is 1 more for a transaction, and 2 more for a long batch. Release 0.3.0 reads any number but 0 as true.</summary>
+    private BatchPacker Add(CommandBatch? batch) => batch is null ? Add(false) : this
+        .Add((batch.IsTransaction ? 2L : 1L) + (batch.IsLong ? 2 : 0))
         .Add(batch.Commands, static (to, each) => to.Add(each)).Add(batch.IsResp3).Add(batch.Watched).Add(batch.MaxBytes);
 
     private BatchPacker Add(ByteStrings? strings) => strings is not { Items: var items } ? Add(false) : Add(true)

@@ -114,7 +114,7 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
         Deadline = Number(),
         KeepsExpiry = Flag(),
         CopySince = Number(),
-        Commands = Number() is not 0 and var flag ? Commands() with { IsTransaction = flag == 2 } : null,
+        Commands = Number() is not 0 and var flag ? Commands() with { IsTransaction = flag is 2 or 4, IsLong = flag > 2 } : null,
         Part = Flag() ? Part() : null,
         Verdict = Flag() ? new(TransactionId()!, Flag()) : null,
         Table = LastTerm() is { } term

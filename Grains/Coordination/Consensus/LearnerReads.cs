@@ -8,16 +8,19 @@
 //    about to, and a staged write, unless this node has answered its commit.
 // 4. So does a key without a record. Reaping removes an expired value without consensus, and a proposer may still continue from it.
 // 5. So do the keys of a partitioned bucket. The head of their partition may have trimmed them.
+// 6. So does a command on a large collection, unless this node's cache has all the pages that it reads.
 
 using System.Collections.Concurrent;
+using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Commands.Pages;
 using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>Runs the reads of clients in linearizable buckets. Safe on any thread.</summary>
-internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers registers, OwnCommits commits)
+internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers registers, OwnCommits commits, PageCache pages)
 {
     /// <summary>With so many more failed rounds than successful ones, only one read in so many tries a round.</summary>
     internal const int MaxMisses = 16;
@@ -112,7 +115,17 @@ internal sealed class LearnerReads(Peers peers, ConsensusCalls links, Registers 
         var soon = now + peers.Options.ReplicaTimeout;
         if (register.HolderAgainst(read, soon) is not null) return null;
         register.Expire(soon);
-        var answer = register.Apply(read, paged: null, revision: 0, now.ToUnixTimeMilliseconds());
+        if (register.IsPaged) register.Pages = pages.SourceOf(key);
+        RegisterAnswer answer;
+        try
+        {
+            answer = register.Apply(read, paged: null, revision: 0, now.ToUnixTimeMilliseconds());
+        }
+        catch (PagesNeededException)
+        {
+            return null;
+        }
+
         return register.Changes == 0 && answer.Kind is AnswerKind.Done or AnswerKind.Missing or AnswerKind.NeedsRoom
             ? new(null, answer, DateTimeOffset.FromUnixTimeMilliseconds(now.ToUnixTimeMilliseconds()))
             : null;

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
+using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Redis;
 using OrleansKv.Redis.Commands.Table;
@@ -9,7 +10,7 @@ using OrleansKv.Topology.Ring;
 namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>Turns client requests for linearizable buckets into operations on registers, and their answers into results.</summary>
-internal sealed class LinearizableRequests(Registers registers, LearnerReads reads, CurrentRing ring)
+internal sealed class LinearizableRequests(Registers registers, LearnerReads reads, CollectionPages pages, CurrentRing ring)
 {
     private long RingVersion => ring.Snapshot.Version;
 
@@ -31,6 +32,14 @@ internal sealed class LinearizableRequests(Registers registers, LearnerReads rea
         if (error is null) CoordinationMetrics.ReadFound(answer!.Content is null ? 0 : 1);
         if (answer?.Content is not { } content) return new GetResult(error, [], null, null) { RingVersion = RingVersion };
         if (!ValueChecksum.Verify(content)) throw new InvalidDataException("A value did not match its checksum on arrival.");
+        if (PageNames.IsHead(content))
+        {
+            (error, content) = await pages.ShowAsync(target.Key, content);
+            if (error is null && PageNames.IsHead(content)) error = CollectionPages.TooLarge;
+            if (error is not null) return new GetResult(error, [], null, null) { RingVersion = RingVersion };
+            answer = answer with { Content = content };
+        }
+
         return new GetResult(null, [RegisterRecords.VersionOf(answer)], null, Register.TagOf(answer.Revision))
         {
             RingVersion = RingVersion,

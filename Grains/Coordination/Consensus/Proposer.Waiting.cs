@@ -12,20 +12,36 @@ internal sealed partial class Proposer
 
         public RegisterOperation Operation => Request.Operation!;
 
-        public ScriptEffort? Effort { get; } = Register.EffortOf(request.Operation!);
+        /// <summary>Long work on a large collection runs like a long script, so that it holds up only its key.</summary>
+        public ScriptEffort? Effort { get; } =
+            request.Operation!.Commands?.IsLong == true ? ScriptEffort.Large : Register.EffortOf(request.Operation);
+
+        /// <summary>Whether it must ask for more time before it reads many pages. A transaction has its time already.</summary>
+        public bool IsQuick => Operation is { Commands.IsLong: false, Part: null };
 
         public bool MayCopyValue => Operation.Commands is not null || Operation.Part is not null;
 
         public bool IsLocked => Answer?.Kind == AnswerKind.Locked;
 
         /// <summary>Its coordinator will ask again anyway, so the answer needs no quorum.</summary>
-        public bool MayBeStale => IsLocked || Operation.Action == RegisterAction.Peek;
+        public bool MayBeStale => IsLocked || NeedsPages || Operation.Action == RegisterAction.Peek;
 
         /// <summary>The transaction that it last waited for.</summary>
         public TransactionId? Holder { get; set; }
 
         /// <summary>Completes when it has waited long enough for an intent to end.</summary>
         public Task? Parking { get; set; }
+
+        /// <summary>Set once its commands have met a large collection.</summary>
+        public PagedRun? Paged { get; set; }
+
+        public bool NeedsPages => Paged?.NeedsPages == true;
+
+        /// <summary>The only term in which it may run; null for any.</summary>
+        public Term? Term { get; init; }
+
+        /// <summary>The key's state after its round, which is chosen if the round succeeds.</summary>
+        public Proposal? State { get; set; }
 
         public ConsensusStatus? Refusal { get; set; }
 

@@ -10,8 +10,10 @@
 // 5. Every quorum includes the own acceptor. While the range moves, it includes a majority of the old replicas and one of the new.
 // 6. An operation whose accept has failed may still be chosen. Its reply names the ballot, so that a retry does not apply it twice.
 
+using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Redis.Commands;
+using OrleansKv.Redis.Commands.Pages;
 using OrleansKv.Redis.Commands.Scripts;
 
 namespace OrleansKv.Coordination.Consensus;
@@ -60,14 +62,16 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
         if (IsDamaged(request.Operation!)) throw new InvalidDataException("A value did not match its checksum on arrival.");
         if (CheckCopy(ref request) is { } kind) return Task.FromResult(ConsensusReply.Ok with { Answer = new(kind) });
         if (range.Acceptor.IsDiskFull && NeedsDisk(request)) return Task.FromResult(new ConsensusReply(ConsensusStatus.StoreFull));
-        return request.Operation!.Partition is null ? EnqueueAsync(request) : ProposeInPartitionAsync(request);
+        return request.Operation!.Partition is null ? ProposeWithPages(request) ?? EnqueueAsync(request) : ProposeInPartitionAsync(request);
     }
 
-    private Task<ConsensusReply> EnqueueAsync(ConsensusRequest request)
+    private Task<ConsensusReply> EnqueueAsync(ConsensusRequest request) => EnqueueAsync(new Waiting(request));
+
+    private Task<ConsensusReply> EnqueueAsync(Waiting waiting)
     {
-        var waiting = new Waiting(request);
-        if (_queues.TryGetValue(request.Key.Key, out var queue)) queue.Add(waiting);
-        else _ = DrainAsync(request.Key, _queues[request.Key.Key] = [waiting]);
+        var key = waiting.Request.Key;
+        if (_queues.TryGetValue(key.Key, out var queue)) queue.Add(waiting);
+        else _ = DrainAsync(key, _queues[key.Key] = [waiting]);
         return waiting.Task;
     }
 
@@ -112,6 +116,7 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
                 foreach (var waiting in batch)
                 {
                     if (status == ConsensusStatus.Ok && waiting.IsLocked && waiting.Parking?.IsCompleted != true) Park(key, waiting);
+                    else if (status == ConsensusStatus.Ok && waiting.NeedsPages) _ = FetchPagesAsync(waiting);
                     else waiting.Reply(status, _time.GetUtcNow().ToUnixTimeMilliseconds());
                 }
             }
@@ -220,8 +225,9 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
         }
         var register = new Register(found.Accepted, range.Acceptor.FloorOf(key.Bucket), range.Peers.Deletions.CutoffOf(key))
         {
-            CommandContext = _commands,
+            CommandContext = _commands with { MayPage = CollectionPages.AreAllowed(range.Peers, key.Bucket) },
         };
+        var wasPaged = register.IsPaged;
         if (found.IsLost) register.MarkLost();
         Dictionary<ulong, PastAnswer>? paged = null;
         if (pages.AreNeeded(register.Notes) && batch.Exists(static waiting => waiting.Operation.Id != 0))
@@ -241,7 +247,7 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
         // A long script runs before ballots are taken, because reaping may raise the floor above them meanwhile.
         if (batch[0].Effort is { } effort and not ScriptEffort.Small && register.HolderAgainst(batch[0].Operation, now) is null)
         {
-            await RunAheadAsync(register, batch[0].Operation, effort, now);
+            await RunAheadAsync(register, batch[0], effort, now);
             if (partition is not null && !StillAdmits(term.Partitions!, partition, key, register, batch)) return ConsensusStatus.Conflict;
         }
 
@@ -254,13 +260,13 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
             var (operation, changes) = (waiting.Operation, register.Changes);
             // Replies have brought news of the copy. The coordinator retries, and so the operation is checked again.
             if (operation.Writes() && waiting.Request.CopyVersion != copy?.Version) waiting.Refusal = ConsensusStatus.Conflict;
-            if (waiting.Request.Ballot >= term.Ballot) waiting.Refusal = ConsensusStatus.Conflict;
+            if (waiting.Request.Ballot >= term.Ballot || (waiting.Term ?? term) != term) waiting.Refusal = ConsensusStatus.Conflict;
             if (operation.TakesBallot() && operation.Deadline <= now.ToUnixTimeMilliseconds()) waiting.Refusal = ConsensusStatus.Late;
-            if (waiting.Refusal is not null) continue;
+            if (waiting.Refusal is not null || waiting.NeedsPages) continue;
             PastAnswer? past = paged is not null && paged.TryGetValue(operation.Id, out var first) ? first : null;
             waiting.Answer = register.HolderAgainst(operation, now) is { } holder
                 ? new RegisterAnswer(AnswerKind.Locked) { Holder = holder }
-                : register.Apply(operation, past, revision, now.ToUnixTimeMilliseconds());
+                : Apply(register, waiting, past, revision, now.ToUnixTimeMilliseconds());
             if (register.Changes > changes) (waiting.Ballot, revision) = (ballot, revision + 1);
         }
 
@@ -270,11 +276,26 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
         // The identity function finishes or fences a half-accepted write, before a read or a failed condition is answered.
         if (register.Changes == 0 && found.IsStable)
         {
+            foreach (var waiting in batch) waiting.State = found.Accepted;
             var isSure = found.IsConfirmed || batch.TrueForAll(static each => each.MayBeStale);
             return isSure ? ConsensusStatus.Ok : await term.ConfirmAsync(key);
         }
 
+        if (register.PagesToStore() is { } spilled)
+        {
+            (var stored, ballot) = await StoreSpilledAsync(term, key, spilled, batch);
+            if (stored != ConsensusStatus.Ok) return stored;
+            NoteGarbage(term, batch[0].Request);
+        }
+        else if (wasPaged && register.Changes > 0 && (!register.IsPaged || intent is not null || batch.Exists(ReplacesHead)))
+        {
+            // A transaction may still read the pages of what it has deleted.
+            var isOfTransaction = intent is not null || batch.Exists(static waiting => waiting.Operation.Part is not null);
+            NoteGarbage(term, batch[0].Request, isDeleted: register.Value is null && !isOfTransaction);
+        }
+
         var proposal = register.Propose(ballot);
+        foreach (var waiting in batch) waiting.State = proposal;
         Invariants.Assert(term.Owns(proposal), "A proposer uses only the ballots of its own term.");
         Invariants.Assert(ballot > (found.Accepted?.Ballot ?? 0), "A proposal has a higher ballot than the state that it continues.");
         // INCR and then EXPIRE makes a short-lived key too.
@@ -284,20 +305,28 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
         return await partition.FollowAsync(key.Key, new KeyRound(found.Accepted, proposal, accept), register, intent);
     }
 
-    private async Task RunAheadAsync(Register register, RegisterOperation operation, ScriptEffort effort, DateTimeOffset now)
+    private async Task RunAheadAsync(Register register, Waiting waiting, ScriptEffort effort, DateTimeOffset now)
     {
+        var (operation, own) = (waiting.Operation, GivePages(register, waiting));
         var (batch, value) = (operation.Commands!, register.Value);
-        var context = _commands with
+        var context = register.CommandContext with
         {
             Now = now.ToUnixTimeMilliseconds(),
             IsResp3 = batch.IsResp3,
             IsTransaction = batch.IsTransaction,
-            Random = new(random.Next()),
+            Random = own ?? new(random.Next()),
         };
         // It ends early enough for the client to hear that nothing was changed.
         var timeout = TimeSpan.FromMilliseconds(Math.Clamp((operation.Deadline - context.Now) * 3 / 4, 0, int.MaxValue));
-        register.RanAhead = (batch, await range.Scripts.RunAsync(
-            effort, timeout, stop => ScriptBatch.Run(value, batch.ToArrays(), context with { Stop = stop })));
+        try
+        {
+            register.RanAhead = (batch, await range.Scripts.RunAsync(
+                effort, timeout, stop => ScriptBatch.Run(value, batch.ToArrays(), context with { Stop = stop })));
+        }
+        catch (PagesNeededException)
+        {
+            waiting.Paged!.NeedsPages = true;
+        }
     }
 
     /// <summary>A longer script needs the state before it, so it is the first of its round.</summary>
@@ -340,6 +369,7 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
             if (batch[i].Operation.Verdict is { } verdict) trial.Settle(verdict);
             if (!batch[i].Operation.TakesBallot()) continue;
             if (Register.ChangesHead(batch[i].Operation)) return false;
+            if (trial.IsPaged && batch[i].MayCopyValue) return false;
             if (batch[i].Effort is null) trial.Apply(batch[i].Operation, paged: null, revision: 0, now: 0);
             else if (Register.AddsValue(batch[i].Operation)) return false;
         }

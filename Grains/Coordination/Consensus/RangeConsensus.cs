@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using OrleansKv.Changes;
+using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Redis.Commands.Scripts;
 
@@ -7,7 +8,8 @@ namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>A replica's acceptor, and its proposer for each linearizable bucket. To be made in one of the replica's turns.</summary>
 internal sealed record RangeConsensus(
-    Acceptor Acceptor, IHeldKeys Keys, Peers Peers, ConsensusCalls Links, AnswerPages Pages, ScriptThreads Scripts)
+    Acceptor Acceptor, IHeldKeys Keys, Peers Peers, ConsensusCalls Links, AnswerPages Pages, ScriptThreads Scripts, PageCache Cache,
+    ILogger Logger)
 {
     private readonly Dictionary<string, Proposer> _proposers = new(StringComparer.Ordinal);
 

@@ -1,3 +1,4 @@
+using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Topology.Membership;
 using OrleansKv.Topology.Ring;
@@ -52,7 +53,7 @@ internal sealed partial class Registers(Peers peers, ConsensusCalls links)
         Registers registers, Peers peers, ConsensusCalls links, ObjectKey key, int n, RegisterOperation operation, DateTimeOffset deadline)
     {
         private readonly long _began = peers.Time.GetTimestamp();
-        private readonly TimeSpan _timeout = deadline - peers.Time.GetUtcNow();
+        private TimeSpan _timeout = deadline - peers.Time.GetUtcNow();
         private Dictionary<string, ConsensusStatus>? _refusals;
         private bool _mayBeDone;
         private string? _separator;
@@ -65,7 +66,7 @@ internal sealed partial class Registers(Peers peers, ConsensusCalls links)
 
         private bool IsRepeatable => operation.Id != 0 || !operation.TakesBallot()
             || operation.Action is RegisterAction.Restore or RegisterAction.Copy or RegisterAction.Decide
-            or RegisterAction.StoreEntry or RegisterAction.Release or RegisterAction.EndTrim;
+            or RegisterAction.StoreEntry or RegisterAction.Release or RegisterAction.EndTrim || PartitionNames.IsPage(key.Key);
 
         public async Task<RegisterResult> RunAsync()
         {
@@ -87,6 +88,13 @@ internal sealed partial class Registers(Peers peers, ConsensusCalls links)
                         reply = await AskAsync(node, range, layout.Version, reply.Now);
                     peers.NoteWait(key, asked, node);
                     if (reply.Answer?.Holder is not null) reply = await AwaitKeyAsync(node, range, layout.Version, reply);
+                    if (reply.Answer?.Kind == AnswerKind.NeedsTime)
+                    {
+                        operation = operation with { Commands = operation.Commands! with { IsLong = true } };
+                        (_timeout, hasHope) = (peers.Options.MaxRequestTimeout, true);
+                        break;
+                    }
+
                     if (reply.Answer?.Holder is not null)
                         return new(Failure("A transaction held the key for too long.") with { IsLocked = true });
                     if (reply.Status == ConsensusStatus.Ok)
@@ -149,6 +157,7 @@ internal sealed partial class Registers(Peers peers, ConsensusCalls links)
         {
             var (left, patience) = (Left, 2 * peers.Options.ReplicaTimeout);
             if (operation.Partition is { Wait: > 0 and var wait }) patience += TimeSpan.FromMilliseconds(wait);
+            if (operation.Commands?.IsLong == true) patience = left;
             // Later revisions must be higher than a restored one.
             var request = new ConsensusRequest(ConsensusStep.Propose, range, ringVersion, n, key, operation.Restored?.Ballot ?? AfterTerm)
             {
@@ -190,6 +199,9 @@ internal sealed partial class Registers(Peers peers, ConsensusCalls links)
             AnswerKind.Overflow => RequestRules.Invalid("The number would not fit in 64 bits.").NotDone(),
             AnswerKind.TooManyTrims => new RequestError(
                 KvErrorCode.Overloaded, $"The partition has {PartitionHead.MaxTrims} trims that are not swept yet. Try later.").NotDone(),
+            AnswerKind.PagesMissing when operation.Part?.Steps.Any(static step => step.Amount == RegisterOperation.FollowsPages) == true =>
+                CollectionPages.Replaced,
+            AnswerKind.PagesMissing => CollectionPages.Missing,
             AnswerKind.KeyReused => RequestRules.KeyReused,
             AnswerKind.ReadOnly =>
                 ReplicationTable.ReadOnly with { Outcome = _mayBeDone ? FailureOutcome.Unknown : FailureOutcome.NotDone },

@@ -32,17 +32,17 @@ internal sealed class SoonestKeys(string bucket, KeyTraits queue)
 
         async ValueTask<EvictionOffer> ScanAsync(Front front)
         {
-            (var found, _front) = await keys.ScanAsync(scan => Scan(keys, scan.ByEnd(queue, long.MaxValue, front.Last), front, share));
+            (var found, _front) = await keys.ScanAsync(scan => Scan(keys, scan, front, share));
             return found;
         }
     }
 
-    private (EvictionOffer, Front) Scan(RangeKeys keys, IEnumerable<IndexedKey> byEnd, Front front, long share)
+    private (EvictionOffer, Front) Scan(RangeKeys keys, RangeScan scan, Front front, long share)
     {
         var (found, bytes, rows, horizon) = (ImmutableArray.CreateBuilder<ExpiringKey>(), 0L, 0, long.MaxValue);
-        foreach (var key in byEnd)
+        foreach (var key in scan.ByEnd(queue, long.MaxValue, front.Last))
         {
-            var isValue = key.Key.Bucket == bucket && !key.Is(KeyTraits.Tombstone) && !PartitionNames.IsHead(key.Key.Key);
+            var isValue = key.Key.Bucket == bucket && !key.Is(KeyTraits.Tombstone) && !PartitionNames.IsHidden(key.Key.Key);
             // A transaction that holds a key may itself be waiting for room. The key can go later, so the offer is not complete.
             if (isValue && key.Is(KeyTraits.Intent))
             {
@@ -50,8 +50,9 @@ internal sealed class SoonestKeys(string bucket, KeyTraits queue)
             }
             else if (isValue && keys.Find(key.Key) is { } placed)
             {
-                found.Add(new(key.Key.Key, key.EndTicks, placed.Place.Length));
-                bytes += placed.Place.Length;
+                var pages = keys.Heads > 0 ? scan.PagesOf(key.Key).Sum(page => (long?)keys.Find(page.Key)?.Place.Length) ?? 0 : 0;
+                found.Add(new(key.Key.Key, key.EndTicks, int.CreateSaturating(placed.Place.Length + pages)));
+                bytes += placed.Place.Length + pages;
             }
 
             if (found.Count == 0) front = front with { Last = key, Keys = front.Keys + 1 };

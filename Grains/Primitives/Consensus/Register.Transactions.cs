@@ -50,7 +50,7 @@ internal sealed partial class Register
         // A trim would take the writes that it has prepared before, and leave this one.
         if (part.Owner is not null && Math.Max(cutoff, Cover.Time) is var latest && part.Written <= latest)
             return new(AnswerKind.Outdated, Number: latest);
-        var copy = new Register(accepted: null, Notes.Horizon) { CommandContext = CommandContext };
+        var copy = new Register(accepted: null, Notes.Horizon) { CommandContext = CommandContext, Pages = Pages, _whole = this };
         (copy._content, copy._written, copy.Notes.Revision) = (_content, _written, Notes.Revision);
         var staged = Notes.Intent?.Staged;
         if (staged is not null) copy.Take(staged);

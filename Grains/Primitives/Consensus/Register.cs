@@ -27,7 +27,7 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
     public int Changes { get; private set; }
 
     /// <summary>The size limit and the random numbers for Redis commands.</summary>
-    public CommandContext CommandContext { get; init; }
+    public CommandContext CommandContext { get; set; }
 
     /// <summary>A batch that has run on another thread, on <see cref="Value"/>. It must be the next one to be applied.</summary>
     public (CommandBatch Batch, ScriptBatch Result)? RanAhead { get; set; }
@@ -35,7 +35,7 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
     /// <summary>The state as Redis commands see it.</summary>
     public StoredValue? Value => _content.IsTombstone
         ? null
-        : new(ImmutableCollectionsMarshal.AsArray(_content.Value)!, _content.ContentType, _content.ExpiresAt);
+        : new(ImmutableCollectionsMarshal.AsArray(_content.Value)!, _content.ContentType, _content.ExpiresAt) { Pages = Pages };
 
     private bool IsCutOff => cutoff > 0 && !IsLost && !_content.IsTombstone && _written.UnixMilliseconds <= cutoff;
 
@@ -79,6 +79,7 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
     /// <param name="paged">The answer to its id, if a page has one.</param>
     /// <param name="revision">The revision if it writes: an unused ballot of the term.</param>
     /// <param name="now">In Unix milliseconds.</param>
+    /// <exception cref="Redis.Commands.Pages.PagesNeededException">Its commands lack pages, and have changed nothing.</exception>
     public RegisterAnswer Apply(RegisterOperation operation, PastAnswer? paged, long revision, long now)
     {
         if (IsLost && !Replaces(operation, now)) return operation.Action == RegisterAction.Settle ? Done : new(AnswerKind.Lost);
@@ -144,8 +145,8 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
         var expiry = exists && operation.KeepsExpiry ? _content.ExpiresAt : operation.Ttl == 0 ? null : now + operation.Ttl;
         return operation.Action switch
         {
-            RegisterAction.Put => Set(Until(operation.Content!, operation.Content!.ExpiresAt ?? expiry), revision, now),
-            RegisterAction.Shrink => Set(operation.Content!, revision, now),
+            RegisterAction.Put => Set(Until(Spill(operation.Content!), operation.Content!.ExpiresAt ?? expiry), revision, now),
+            RegisterAction.Shrink => Set(Spill(operation.Content!), revision, now),
             RegisterAction.Increment => Increment(operation.Amount, expiry is null ? null : _content.ExpiresAt ?? expiry, revision, now),
             RegisterAction.Restore => Restore(operation.Restored!),
             RegisterAction.Copy => Copy(operation.Restored!, operation.CopySince, replaces: operation.Amount, now),
@@ -163,7 +164,7 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
             RegisterAction.Evict => _content.ExpiresAt <= operation.Amount ? Evict(revision, now) : new(AnswerKind.ConditionFailed),
             // A touch keeps the time of the write: a cache counts its absolute expiry from it.
             RegisterAction.Touch => Set(Until(_content, expiry), revision, _written.UnixMilliseconds),
-            _ => new RegisterAnswer(AnswerKind.Done, Notes.Revision, 0, _content, _written),
+            _ => new RegisterAnswer(AnswerKind.Done, Notes.Revision, 0, Show(_content), _written),
         };
     }
 
@@ -185,7 +186,7 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
         if (replies is null) return new RegisterAnswer(AnswerKind.NeedsEffort);
         var bytes = replies.Sum(static reply => (long)reply.Length) + (isChanged ? after?.Bytes.Length ?? 0 : 0);
         if (bytes > batch.MaxBytes) return Needs(bytes);
-        if (isChanged) Set(after is null ? RegisterRecords.Nothing : ContentOf(after), revision, now);
+        if (isChanged) Set(after is null ? RegisterRecords.Nothing : Spill(ContentOf(after)), revision, now);
         return new RegisterAnswer(AnswerKind.Done, Notes.Revision, StampBefore(revision), Replies: ByteStrings.Of(replies));
 
         static RegisterAnswer Needs(long room) => new(AnswerKind.NeedsRoom, Number: room);
@@ -196,9 +197,9 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
 
     private (StoredValue? Value, bool IsChanged, byte[][]? Replies) Compute(CommandBatch batch, CommandContext context)
     {
-        var commands = batch.ToArrays();
-        if (!Array.Exists(commands, ScriptCall.Is)) return KeyCommands.Run(Value, commands, context);
-        var ran = RanAhead is { } ahead && ReferenceEquals(ahead.Batch, batch) ? ahead.Result : ScriptBatch.Run(Value, commands, context);
+        var ran = RanAhead is { } ahead && ReferenceEquals(ahead.Batch, batch)
+            ? ahead.Result
+            : ScriptBatch.Run(Value, batch.ToArrays(), context);
         return (ran.Value, ran.IsChanged, ran.Replies);
     }
 

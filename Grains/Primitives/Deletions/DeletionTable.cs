@@ -36,9 +36,10 @@ internal sealed class DeletionTable
     public static string OwnerOf(ObjectKey key) => key.Bucket == PropertiesBucket ? key.Key : CellNames.OwnerOf(key.Bucket);
 
     /// <summary>Whether a deletion of the key's owner covers it.</summary>
-    /// <remarks>Only a drop takes the heads of partitions, so that no number is used twice.</remarks>
+    /// <remarks>Only a drop takes the heads of partitions, so that no number is used twice. Pages follow their key later.</remarks>
     public static bool Covers(Deletion deletion, ObjectKey key)
     {
+        if (PartitionNames.IsPage(key.Key)) return false;
         if (key.Bucket == PropertiesBucket || PartitionNames.IsHead(key.Key)) return deletion.Scope == DeletionScope.Bucket;
         var name = CellNames.IsBucket(key.Bucket) ? CellNames.ValueOf(key.Key) : key.Key;
         return (name.StartsWith(deletion.Prefix, StringComparison.Ordinal) || key.Key == deletion.Partition)

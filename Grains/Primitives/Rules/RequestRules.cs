@@ -85,7 +85,7 @@ internal static class RequestRules
 
     private static RequestError? CheckKey(string? key, string name = "key") =>
         string.IsNullOrEmpty(key) ? Invalid("The key is empty.")
-        : PartitionNames.IsHead(key) ? Invalid($"The {name} begins with U+0000 U+FFFF 'head' U+0000, which the store keeps for itself.")
+        : PartitionNames.IsHidden(key) ? Invalid($"The {name} begins with U+0000 U+FFFF 'head' U+0000, which the store keeps for itself.")
         : CheckLength(key, name);
 
     /// <summary>Checks a key, or what keys begin with.</summary>

@@ -56,6 +56,13 @@ internal sealed class ReplaceBatch(
     private async Task ReplaceRegisterAsync(KeyVersions record, bool writes)
     {
         var (key, wanted) = (record.Key.Key, WantedOf(record));
+        if (PartitionNames.IsPage(key))
+        {
+            // Also one that is there: it may be unused, and about to be removed.
+            if (writes) Note(key, (await registers.RunAsync(TargetOf(key), WriteOf(wanted))).Error);
+            return;
+        }
+
         var (error, read, _) = await registers.RunAsync(TargetOf(key), RegisterOperation.Read);
         ImmutableArray<ValueContent> held = read?.Content is { } value ? [value] : [];
         if (error is { IsLost: false }) Note(key, error);

@@ -87,6 +87,8 @@ internal sealed record ReplaceRequest(string Bucket, string Kind, ulong Run)
         if (set.Siblings.Any(static each => each.Content.ExpiresAt > DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()))
             return RequestRules.Invalid("An expiry is not a date.");
         if (bucket.Type is { } type) return CheckCell(key.Key, set, type);
+        if (bucket.Consistency == Consistency.Linearizable && set.Siblings is [var page] && PageNames.IsSound(key, page.Content))
+            return null;
         return set.Siblings.Length > 1 && bucket.Consistency == Consistency.Linearizable
             ? RequestRules.Invalid("A linearizable key cannot have siblings.")
             : RequestRules.Check(key);

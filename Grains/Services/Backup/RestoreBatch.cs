@@ -15,6 +15,8 @@ internal sealed class RestoreBatch(Peers peers, BucketLookup buckets, Registers 
         var proposals = new List<(ObjectKey, int, RegisterOperation)>();
         var refused = ImmutableArray.CreateBuilder<RefusedRecords>();
         var writer = new RecordWriter(peers, registers, RecordOrigin.Backup, RestoreGrain.CallTimeout);
+        // This cluster removes unused pages by itself, and the head that it ends up with may still need one.
+        records.RemoveAll(static each => PartitionNames.IsPage(each.Key.Key) && each.Set.Siblings is [{ Content.IsTombstone: true }, ..]);
         foreach (var bucket in records.GroupBy(static each => CellNames.OwnerOf(each.Key.Bucket)))
         {
             var (error, properties) = await buckets.FindAsync(bucket.Key, peers.Time.GetUtcNow() + RestoreGrain.CallTimeout);
@@ -48,6 +50,8 @@ internal sealed class RestoreBatch(Peers peers, BucketLookup buckets, Registers 
     /// <summary>A bucket that has its type from the defaults may hold plain values that were written before it had one.</summary>
     private bool Fits(KeyVersions record, BucketProperties bucket) =>
         (!PartitionNames.IsHead(record.Key.Key) || PartitionHead.Fits(record, bucket))
+        && (!PartitionNames.IsPage(record.Key.Key)
+            || (record.Set.IsRegister() && PageNames.IsSound(record.Key, record.Set.Siblings[0].Content)))
         && record.Set.IsRegister() == (bucket.Consistency == Consistency.Linearizable) && (CellNames.IsBucket(record.Key.Bucket)
             ? bucket.Type is not null
             : bucket.Type is null || !(peers.Catalog.Find(record.Key.Bucket)?.KindSince > 0));

@@ -98,7 +98,7 @@ internal sealed class RestoreGrain(IServiceProvider services) : WorkerGrain, IRe
         if (set.IsRegister())
         {
             // The name of a head depends on its bucket's separator, and is checked with that.
-            return (PartitionNames.IsHead(key.Key) ? RequestRules.CheckBucket(key.Bucket) : RequestRules.Check(key))
+            return (PartitionNames.IsHidden(key.Key) ? RequestRules.CheckBucket(key.Bucket) : RequestRules.Check(key))
                 ?? CheckRegister(RegisterRecords.ProposalOf(set)!);
         }
 

@@ -23,7 +23,7 @@ internal sealed class RestoreSelection(string? bucket = null, string prefix = ""
     public bool Takes(ObjectKey key) => bucket is null || ((key.Bucket == bucket || key.Bucket == _cells)
         && (PartitionNames.IsHead(key.Key)
             ? PartitionNames.MayBelongTo(prefix, key.Key)
-            : key.Key.StartsWith(prefix, StringComparison.Ordinal)));
+            : PartitionNames.OwnerOf(key.Key).StartsWith(prefix, StringComparison.Ordinal)));
 
     /// <summary>
     /// A record under the new name. A dot orders only the writes of its own key, so the history moves to actors that no node has.

@@ -1,3 +1,4 @@
+using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.DataTypes;
 using OrleansKv.Coordination.Quorums;
@@ -6,7 +7,8 @@ using OrleansKv.Coordination.Reads;
 namespace OrleansKv.Services.Changes;
 
 /// <summary>Turns stored states into what a reader gets: live values, chosen registers and whole CRDTs.</summary>
-internal sealed class ShownStates(Peers peers, QuorumReader reader, Registers registers, ValueMerges merges, DataTypeOptions limits)
+internal sealed class ShownStates(
+    Peers peers, QuorumReader reader, Registers registers, CollectionPages pages, ValueMerges merges, DataTypeOptions limits)
 {
     private const int ReadsAtOnce = 16;
 
@@ -65,6 +67,13 @@ internal sealed class ShownStates(Peers peers, QuorumReader reader, Registers re
             read = (await registers.RunAsync(key.Key, query.Properties.N, RegisterOperation.Read, query.Deadline)).Answer;
         if (read is null) return null;
         if (read.Kind == AnswerKind.Lost) return new FeedItem(key.Key.Key, VersionSet.Empty, RequestError.Lost);
+        if (query.Detail is not (FeedDetail.Records or FeedDetail.Names) && PageNames.IsHead(read.Content))
+        {
+            var (error, content) = await pages.ShowAsync(key.Key, read.Content!);
+            if (error is not null) return null;
+            read = read with { Content = content };
+        }
+
         var version = RegisterRecords.VersionOf(read with { Content = read.Content ?? RegisterRecords.Nothing });
         return ItemOf(query, key.Key.Key, version.Content.IsLive(now) || query.Detail == FeedDetail.Records ? [version] : []);
     }

@@ -7,7 +7,6 @@
 // 4. A restored head is left alone while any node takes a restore: the keys that it has trimmed may still be on their way.
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Quorums;
-using OrleansKv.Reaping;
 using OrleansKv.Services.Transfer;
 using OrleansKv.Storage.Index;
 
@@ -61,7 +60,8 @@ internal sealed class PartitionSweep(Peers peers, NodeIndex index, Registers reg
 
                     var read = await replica.ReadAsync(key, peers.Ring.Snapshot.VersionOf(keys.Range));
                     if (RegisterRecords.ProposalOf(read.Set) is not { } record) continue;
-                    if (RegisterNotes.Read(record.Notes).RestoredFrom > 0 && (isRestoring ??= await IsRestoringAsync())) continue;
+                    if (RegisterNotes.Read(record.Notes).RestoredFrom > 0 && (isRestoring ??= await PageSweep.IsRestoringAsync(peers)))
+                        continue;
                     if (PartitionHead.Read(record.Content).Trims is not [var trim, ..])
                         releases.Add(RunAsync(key, new(RegisterAction.Release)));
                     else if (mark == PartitionHead.HasTrims && !_trimming.ContainsKey(key))
@@ -89,11 +89,6 @@ internal sealed class PartitionSweep(Peers peers, NodeIndex index, Registers reg
         return (heads.Count > 0, heads.FindAll(head =>
             peers.Catalog.SeparatorOf(head.Bucket) is not null && peers.Replication.CopyOf(head.Bucket)?.LinkId is null));
     }
-
-    private async Task<bool> IsRestoringAsync() =>
-        (await peers.AskAllAsync(
-            peers.Ring.Snapshot.Nodes.Where(peers.IsReachable), static (IReapGrain node) => node.GetStatusAsync(),
-            peers.Options.ReplicaTimeout)).Values.Any(static status => status.IsRestoring);
 
     private void ForgetFinished()
     {

@@ -10,11 +10,11 @@ namespace OrleansKv.Services.Deletions;
 /// <summary>
 /// Sweeps this node's store for the catalog's deletions. It notes in the catalog when all nodes have done so, and forgets the deletions in
 /// the end. Every node does all of this, so a deletion does not depend on the node that took the call. Its timer also drives the
-/// <see cref="TransactionSweep"/> and the <see cref="PartitionSweep"/>.
+/// <see cref="TransactionSweep"/>, the <see cref="PartitionSweep"/> and the <see cref="PageSweep"/>.
 /// </summary>
 internal sealed class SweepGrain(
     Peers peers, DeletionTable table, DeletionJournal journal, StoreSweep sweep, HybridLogicalClock clock, ReapingOptions reaping,
-    ClusterCatalog catalog, TransactionSweep transactions, PartitionSweep partitions, ILogger<SweepGrain> logger)
+    ClusterCatalog catalog, TransactionSweep transactions, PartitionSweep partitions, PageSweep pages, ILogger<SweepGrain> logger)
     : PinnedGrain, ISweepGrain
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
@@ -53,6 +53,7 @@ internal sealed class SweepGrain(
     {
         transactions.BeginRound(cancellationToken);
         partitions.BeginRound(cancellationToken);
+        pages.BeginRound(cancellationToken);
         StartSweep();
         DeletionMetrics.Unfinished.Record(table.Unfinished.Length, KvMetrics.Of(peers.Node));
         await journal.SaveAsync();

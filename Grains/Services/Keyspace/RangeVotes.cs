@@ -23,7 +23,7 @@ internal sealed record RangeVotes(List<ScannedRange> Answers, int Homes, int Maj
 
     /// <summary>A record that a majority holds is at least as new as every acknowledged write. Other keys are unsure.</summary>
     public IEnumerable<(string Name, Liveness State)> Keys() => Answers.SelectMany(static answer => answer.Keys)
-        .Where(static key => !PartitionNames.IsHead(key.Name)).GroupBy(static key => key.Name, StringComparer.Ordinal)
+        .Where(static key => !PartitionNames.IsHidden(key.Name)).GroupBy(static key => key.Name, StringComparer.Ordinal)
         .Select(held => (held.Key, held.Where(one => IsChosen(held.Count(other => other.Digest == one.Digest)))
             // Any one of them may be the only one that knows of a trim.
             .Select(static key => key.State).OrderBy(static state => state != Liveness.Unsure).FirstOrDefault(Liveness.Unsure)));

@@ -64,7 +64,7 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, IHeldKeys held,
 
     /// <summary>Clients never see a head. Only the proposer knows what a trim has taken.</summary>
     private static Liveness InPartition(string key, Liveness stored, ImmutableArray<string> trimmedHeads) =>
-        PartitionNames.IsHead(key) ? Liveness.Tombstone
+        PartitionNames.IsHidden(key) ? Liveness.Tombstone
         : !trimmedHeads.IsEmpty && stored != Liveness.Tombstone && trimmedHeads.Any(head => PartitionNames.MayBelongTo(key, head))
             ? Liveness.Unsure
             : stored;

@@ -4,6 +4,7 @@ using Orleans.GrainDirectory;
 using OrleansKv.Access;
 using OrleansKv.Admission.Load;
 using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.DataTypes;
 using OrleansKv.Coordination.Quorums;
@@ -44,6 +45,7 @@ internal sealed class ClusterListingGrain(IServiceProvider services) : Grain, IC
     private readonly ValueMerges _merges = services.GetRequiredService<ValueMerges>();
     private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
     private readonly Registers _registers = services.GetRequiredService<Registers>();
+    private readonly CollectionPages _pages = services.GetRequiredService<CollectionPages>();
     private readonly DataValues _values = services.GetRequiredService<DataValues>();
     private readonly ForegroundLatency _foreground = services.GetRequiredService<ForegroundLatency>();
 
@@ -84,8 +86,11 @@ internal sealed class ClusterListingGrain(IServiceProvider services) : Grain, IC
         var deadline = began + _peers.Options.RequestTimeout;
         var bucket = await _buckets.FindTrustedAsync(request.Bucket, deadline);
         if (bucket.Error is { } error) return new(error, [], null);
-        var listing =
-            new RangeListing(_reader, _merges, _values, _registers, request.Bucket, bucket.Properties!, prefix, withValues, deadline);
+        var listing = new RangeListing(
+            _reader, _merges, _values, _registers, request.Bucket, bucket.Properties!, prefix, withValues, deadline)
+        {
+            Pages = _pages,
+        };
         var walk = new RangeWalk<ListedKey>(ranges, listing.ListAsync, static listed => listed.Key)
         {
             Width = (1, MaxRangesAtOnce),

@@ -1,3 +1,4 @@
+using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.DataTypes;
 using OrleansKv.Coordination.Quorums;
@@ -32,6 +33,9 @@ internal sealed class RangeListing(
 
     /// <summary>Whether to list only the keys of which last-write-wins would discard a value.</summary>
     public bool OnlySiblings { get; init; }
+
+    /// <summary>Shows large Redis collections as values; null where there are none.</summary>
+    public CollectionPages? Pages { get; init; }
 
     /// <summary>Keys of one partition, in place of the prefix. They are listed in their own order, by the quorum of a read.</summary>
     public KeyInterval? Keys { get; init; }
@@ -109,6 +113,15 @@ internal sealed class RangeListing(
             else if (!withValues) names[i] = name with { HasValue = true };
             else if (i > 0) end = i;
             else return new([new ListedKey(name.Name, [])], name.Name, IsLast: false, error);
+        }
+
+        for (var (i, bytes) = (0, 0L); withValues && Pages is not null && i < end; i++)
+        {
+            if (sets[names[i].Name].Siblings is not [var version, ..] || !PageNames.IsHead(version.Content)) continue;
+            var (error, content) = await Pages.ShowAsync((bucket, names[i].Name), version.Content);
+            if (error is not null) return null;
+            sets[names[i].Name] = VersionSet.Empty with { Siblings = [version with { Content = content }] };
+            if ((bytes += content.Value.Length) >= RangeReplicas.MaxBytes) end = i + 1;
         }
 
         var (keys, now) = (new List<ListedKey>(end), reader.Peers.Time.GetUtcNow());

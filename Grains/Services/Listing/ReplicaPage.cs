@@ -48,9 +48,23 @@ internal readonly record struct ReplicaPage(List<IndexedKey> Keys, bool IsLast)
         var ordered = request.Keys is { } interval ? scan.Within(request.Bucket, interval)
             : request.IsGrouped ? OneOfEachValue(scan, request)
             : request.OnlyThere && CellNames.IsBucket(request.Bucket) ? LiveCells(keys, scan, request)
-            : scan.AllNames(request.Bucket, request.Prefix, request.After)
-                .Where(key => request.WithHeads || !PartitionNames.IsHead(key.Key.Key));
+            : WithoutPages(scan, request).Where(key => request.WithHeads || !PartitionNames.IsHead(key.Key.Key));
         return Of(ordered, request.MaxKeys);
+    }
+
+    /// <summary>The pages of collections stand together, and one seek passes them all.</summary>
+    private static IEnumerable<IndexedKey> WithoutPages(RangeScan scan, HeldNamesRequest request)
+    {
+        foreach (var key in scan.AllNames(request.Bucket, request.Prefix, request.After))
+        {
+            if (PartitionNames.IsPage(key.Key.Key))
+            {
+                foreach (var later in scan.AllNames(request.Bucket, request.Prefix, PageNames.End)) yield return later;
+                yield break;
+            }
+
+            yield return key;
+        }
     }
 
     private static IEnumerable<IndexedKey> LiveCells(RangeKeys keys, RangeScan scan, HeldNamesRequest request)

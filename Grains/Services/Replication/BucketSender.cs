@@ -23,7 +23,8 @@ namespace OrleansKv.Services.Replication;
 /// </summary>
 internal sealed class BucketSender(
     Peers peers, ReplicationTable table, FeedReader feed, LinkedBuckets buckets, NodeCatalog catalog, ILinkTransport transport,
-    ReplicationSync sync, CopyCheck check, LinkRepair repair, ReplicationOptions options, ILogger<ReplicatorGrain> logger)
+    ReplicationSync sync, CopyCheck check, LinkRepair repair, LinkChannel channel, ReplicationOptions options,
+    ILogger<ReplicatorGrain> logger)
 {
     /// <summary>The pause between batches, in which changes gather.</summary>
     public static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(25);
@@ -160,8 +161,11 @@ internal sealed class BucketSender(
     {
         // Again, because the link may have been paused during the read.
         if (table.FindActive(at, Now) is not { } link) return at;
+        var ahead = await channel.SendPagesAsync(link, at, records);
+        // The receipt for an empty batch says why the target has refused pages.
+        (records, next) = ahead is null ? ([], at) : (ahead.Value.Records, next);
         var (deletions, began) = (UnsentDeletions(at), Now);
-        var batch = buckets.DataOf(link, at, bucket).With(deletions) with { Records = records };
+        var batch = buckets.DataOf(link, at, bucket).With(deletions).With(records);
         var receipt = await PostAsync(link.Target!, at, batch.Write(), cancellationToken);
         if (receipt.Fenced)
         {
@@ -182,6 +186,7 @@ internal sealed class BucketSender(
         }
 
         var isStored = LinkRules.IsStored(at, receipt);
+        if (isStored) ahead?.OnStored();
         var count = isStored ? records.Count : 0;
         ReplicationMetrics.Records.Add(count, "sent");
         ReplicationMetrics.Records.Add(receipt.Rejected, "rejected");

@@ -86,6 +86,15 @@ internal sealed record LinkBatch(int Format, BatchKind Kind, string LinkId, stri
         Deletions = deletions,
     };
 
+    /// <summary>A target that knows no large collections would take their heads and pages for values.</summary>
+    public LinkBatch With(List<KeyVersions> records) => this with
+    {
+        Format = records.Exists(static each => PartitionNames.IsPage(each.Key.Key) || LinkPages.HeadOf(each) is not null)
+            ? FormatWithPartitions
+            : Format,
+        Records = records,
+    };
+
     /// <summary>Null if the bytes are not a batch of this format.</summary>
     public static LinkBatch? Read(ReadOnlySpan<byte> bytes)
     {

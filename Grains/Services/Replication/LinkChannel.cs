@@ -7,7 +7,7 @@ namespace OrleansKv.Services.Replication;
 /// <summary>
 /// Calls a link's target beside the bucket's sender, at any URL that works. Each method throws <see cref="LinkFailedException"/>.
 /// </summary>
-internal sealed class LinkChannel(NodeCatalog catalog, LinkedBuckets buckets, ILinkTransport transport)
+internal sealed class LinkChannel(NodeCatalog catalog, LinkedBuckets buckets, ILinkTransport transport, LinkPages pages)
 {
     /// <summary>By link, the URL to try first.</summary>
     private readonly ConcurrentDictionary<string, int> _urls = new(StringComparer.Ordinal);
@@ -35,9 +35,18 @@ internal sealed class LinkChannel(NodeCatalog catalog, LinkedBuckets buckets, IL
     {
         if (records.Count == 0) return true;
         var bucket = catalog.FindWritten(at.Bucket) ?? throw new LinkFailedException("The bucket was dropped at the source.");
-        var receipt = await SendAsync(link, at.Bucket, buckets.DataOf(link, at, bucket) with { Records = records, Replaces = replaces });
-        return LinkRules.IsStored(at, receipt);
+        if (await SendPagesAsync(link, at, records, maySplit: replaces is null) is not var (ready, onStored) || ready.Count < records.Count)
+            return false;
+        var receipt = await SendAsync(link, at.Bucket, buckets.DataOf(link, at, bucket).With(records) with { Replaces = replaces });
+        if (!LinkRules.IsStored(at, receipt)) return false;
+        onStored();
+        return true;
     }
+
+    /// <inheritdoc cref="LinkPages.SendAheadAsync"/>
+    public Task<(List<KeyVersions> Records, Action OnStored)?> SendPagesAsync(
+        ClusterLink link, Checkpoint at, List<KeyVersions> records, bool maySplit = true) =>
+        pages.SendAheadAsync(link.Id, records, maySplit, some => StoreAsync(link, at, some));
 
     /// <summary>The receipt has a report, whose digests answer the query.</summary>
     public async Task<BatchReceipt> AskAsync(ClusterLink link, string bucket, DigestQuery? query = null, BatchKind kind = BatchKind.Digests)

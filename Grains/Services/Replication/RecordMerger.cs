@@ -52,6 +52,12 @@ internal sealed class RecordMerger(
             : !set.IsRegister() && set.Siblings.All(each => set.Context.Contains(each.Dot))
                 && set.Siblings.Zip(set.Siblings.Skip(1)).All(static pair => pair.First.Dot.CompareTo(pair.Second.Dot) < 0);
         if (!isSound) return "Its versions do not fit its context or its bucket.";
+        if (PartitionNames.IsPage(key.Key))
+        {
+            var isPage = properties.Consistency == Consistency.Linearizable && PageNames.IsSound(key, set.Siblings[0].Content);
+            return isPage ? null : "It is no page of a collection.";
+        }
+
         if (PartitionNames.IsHead(key.Key)) return PartitionHead.Fits(record, properties) ? null : "It is no head of the bucket.";
         if (!isCell) return RequestRules.Check(key)?.Detail;
         return RequestRules.StrictUtf8.GetByteCount(key.Key) > 2 * RequestRules.MaxKeyBytes

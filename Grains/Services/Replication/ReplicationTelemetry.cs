@@ -25,6 +25,9 @@ internal static partial class ReplicationLog
     [LoggerMessage(2345, LogLevel.Error, "{Count} linked buckets lag by more than MaxLag and have stopped; see 'kv replicate list'")]
     public static partial void LinksExpired(this ILogger logger, int count);
 
+    [LoggerMessage(2350, LogLevel.Debug, "A large collection of bucket {Bucket} lacks pages by now, and is sent with its next change")]
+    public static partial void PagesNotSent(this ILogger logger, string bucket);
+
     [LoggerMessage(2346, LogLevel.Warning, "A record of bucket {Bucket} from link {Link} was rejected: {Reason}")]
     public static partial void RecordRejected(this ILogger logger, string bucket, string link, string reason);
 

@@ -63,7 +63,8 @@ internal sealed class RecordWriter(Peers peers, Registers registers, RecordOrigi
                 // The bucket has just become a read-only copy. The restore's next attempt leaves it out.
                 if (result.Error is { Code: KvErrorCode.ReadOnly } late) Error ??= late with { Code = KvErrorCode.QuorumNotMet };
                 if (result.Error is { } error) Error ??= error with { Detail = $"The bucket '{key.Bucket}': {error.Detail}{WhoIsDown()}" };
-                else if (origin == RecordOrigin.Backup && IsSuperseded(operation.Restored!, result)) Superseded++;
+                else if (origin == RecordOrigin.Backup && !PartitionNames.IsPage(key.Key) && IsSuperseded(operation.Restored!, result))
+                    Superseded++;
             }
         }
 

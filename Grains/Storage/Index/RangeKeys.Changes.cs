@@ -97,7 +97,7 @@ internal sealed partial class RangeKeys
     {
         var (rows, state) = (index.Rows, after?.WriteState(RowWriter.Value()).ToArray());
         rows.Put(RowWriter.Key(RowKind.Name, range).Name(key).ToArray(), state);
-        if (!Utf8Order.IsOrdinal(key.Key) && !CellNames.IsBucket(key.Bucket) && !PartitionNames.IsHead(key.Key))
+        if (!Utf8Order.IsOrdinal(key.Key) && !CellNames.IsBucket(key.Bucket) && !PartitionNames.IsHidden(key.Key))
             rows.Put(RowWriter.Key(RowKind.Utf8Name, range).Utf8Name(key).ToArray(), state);
         var isHeld = after is { } held && held.Is(KeyTraits.Intent) && !held.Is(KeyTraits.Damaged);
         if (isHeld || before?.Is(KeyTraits.Intent) == true)

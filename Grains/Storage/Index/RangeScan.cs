@@ -115,6 +115,10 @@ internal sealed class RangeScan(RangeKeys keys)
         return States(() => keys.Index.Rows.Seek(from, end), end.Length).Where(static key => PartitionNames.IsHead(key.Key.Key));
     }
 
+    /// <summary>The pages of a key's collection that are not tombstones.</summary>
+    public IEnumerable<IndexedKey> PagesOf(ObjectKey owner) =>
+        AllNames(owner.Bucket, PageNames.PrefixOf(owner.Key), after: null).Where(static page => !page.Is(KeyTraits.Tombstone));
+
     /// <summary>A bucket's heads with a trim that is not swept. Where there are many, one name stands for all heads.</summary>
     public ImmutableArray<string> TrimmedHeads(string bucket) =>
         HeadsMarked(PartitionHead.HasTrims).Where(head => head.Key.Bucket == bucket).Take(MaxTrimmedHeads + 1).ToList() is var heads

@@ -15,7 +15,7 @@ internal readonly record struct BucketTotals(
     /// <summary>Keys that a transaction holds. The row has this only if there are some, so rows without it stay valid.</summary>
     public long Intents { get; init; }
 
-    /// <summary>The heads of partitions that are not tombstones. The same holds for the row.</summary>
+    /// <summary>The heads of partitions and the pages of collections that are not tombstones. The same holds for the row.</summary>
     public long Heads { get; init; }
 
     /// <summary>What stands for a key in checksums and Merkle leaves.</summary>
@@ -45,7 +45,7 @@ internal readonly record struct BucketTotals(
             TombstoneBytes + (isTombstone ? bytes : 0), Values, Damaged, Checksum ^ term)
         {
             Intents = Intents + (state.Is(KeyTraits.Intent) ? sign : 0),
-            Heads = Heads + (!isTombstone && PartitionNames.IsHead(state.Key.Key) ? sign : 0),
+            Heads = Heads + (!isTombstone && PartitionNames.IsHidden(state.Key.Key) ? sign : 0),
         };
     }
 }

@@ -20,11 +20,13 @@ internal static class KeySpace
 
     /// <summary>
     /// The position of a key: MD5 of the bucket in UTF-8, a zero byte and the key in UTF-8. A bucket has no zero byte, so no two
-    /// (bucket, key) pairs are written the same way. The cells of a value of a data type lie where the value does.
+    /// (bucket, key) pairs are written the same way. Cells and pages lie where their value does.
     /// </summary>
     /// <exception cref="ArgumentException">The bucket contains a NUL.</exception>
     public static UInt128 PositionOf(ReadOnlySpan<char> bucket, ReadOnlySpan<char> key) =>
-        CellNames.IsBucket(bucket) ? KeyPosition.Of(CellNames.OwnerOf(bucket), CellNames.ValueOf(key)) : KeyPosition.Of(bucket, key);
+        CellNames.IsBucket(bucket)
+            ? KeyPosition.Of(CellNames.OwnerOf(bucket), CellNames.ValueOf(key))
+            : KeyPosition.Of(bucket, PartitionNames.OwnerOf(key));
 
     /// <summary>The same in a bucket that may have partitions. A key lies where the name of its partition would.</summary>
     public static UInt128 PositionOf(ObjectKey key, string? separator) =>

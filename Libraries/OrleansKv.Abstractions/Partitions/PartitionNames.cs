@@ -11,6 +11,12 @@ internal static class PartitionNames
     /// <summary>Begins the key of each head. No bucket takes a client's key that begins so.</summary>
     public const string HeadMark = "\0\uFFFFhead\0";
 
+    /// <summary>Begins the key of each page of a large Redis collection. No partition's name begins with the mark of heads.</summary>
+    public const string PageMark = HeadMark + HeadMark;
+
+    /// <summary>The mark is followed by the length of the collection's key, that key, and the page's id, in so many digits.</summary>
+    public const int OwnerLengthDigits = 3, PageIdLength = 32;
+
     public const int MaxSeparatorLength = 8;
 
     /// <summary>Leaves room for the longest separator and a number within the limit of a key.</summary>
@@ -21,7 +27,17 @@ internal static class PartitionNames
 
     public const int Digits = 20;
 
-    public static bool IsHead(ReadOnlySpan<char> key) => key.StartsWith(HeadMark, StringComparison.Ordinal);
+    /// <summary>True for heads and pages, which clients neither see nor name.</summary>
+    public static bool IsHidden(ReadOnlySpan<char> key) => key.StartsWith(HeadMark, StringComparison.Ordinal);
+
+    public static bool IsHead(ReadOnlySpan<char> key) => IsHidden(key) && !IsPage(key);
+
+    public static bool IsPage(ReadOnlySpan<char> key) =>
+        key.Length >= PageMark.Length + OwnerLengthDigits + PageIdLength && key.StartsWith(PageMark, StringComparison.Ordinal);
+
+    /// <summary>The key whose collection a page belongs to; any other key itself.</summary>
+    public static ReadOnlySpan<char> OwnerOf(ReadOnlySpan<char> key) =>
+        IsPage(key) ? key[(PageMark.Length + OwnerLengthDigits)..^PageIdLength] : key;
 
     public static string HeadOf(string partition, string separator) => HeadMark + partition + separator;
 
@@ -35,6 +51,7 @@ internal static class PartitionNames
     /// <summary>What decides where a key lies on the ring. Without a separator, that is the whole key.</summary>
     public static ReadOnlySpan<char> PartitionOf(ReadOnlySpan<char> key, string? separator)
     {
+        key = OwnerOf(key);
         if (separator is null) return key;
         // A partition may end in a part of the separator. So a head's is not cut at the first one.
         if (IsHead(key)) return key[HeadMark.Length..Math.Max(HeadMark.Length, key.Length - separator.Length)];

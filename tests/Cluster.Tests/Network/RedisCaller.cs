@@ -28,7 +28,8 @@ internal sealed class RedisCaller(Server[] nodes, int node) : IDisposable
             foreach (var _ in commands)
             {
                 reply = await ReadAsync(_reader);
-                if (reply is "*1" or ['$', not '-', ..]) reply = await ReadAsync(_reader);
+                if (reply is "*1") reply = await ReadAsync(_reader);
+                if (reply is ['$', not '-', ..]) reply = await ReadAsync(_reader);
             }
         }
         catch (Exception exception) when (exception is IOException or SocketException)

@@ -12,6 +12,7 @@ public sealed class RedisFaultTests(ITestOutputHelper output) : NetworkTest(outp
     private readonly ConcurrentQueue<(string Key, string Value, string Reply)> _claims = new();
     private readonly long[] _lastNumbers = new long[Counters];
     private readonly int[] _holders = new int[Locks];
+    private readonly LargeLog _log = new();
     private int _numbers, _holdings, _names, _refusals;
     private volatile bool _isOver;
 
@@ -28,6 +29,7 @@ public sealed class RedisFaultTests(ITestOutputHelper output) : NetworkTest(outp
     {
         Settings = [$"--Kv:Redis:Port={RedisCaller.Port}", "--Kv:Redis:Address=127.0.0.1"];
         await StartNodesAsync(zones);
+        using (var first = new RedisCaller(Nodes, 0)) await LargeLog.FillAsync(first);
         var clients = Enumerable.Range(0, Clients).Select(number => Task.Run(() => WorkAsync(number))).ToArray();
         try
         {
@@ -59,11 +61,11 @@ public sealed class RedisFaultTests(ITestOutputHelper output) : NetworkTest(outp
 
         async Task ProgressAsync(string fault, int refusals = 0)
         {
-            var (numbers, holdings, refused) = (_numbers + 3_000, _holdings + 50, _refusals + refusals);
+            var (numbers, holdings, refused, pushes) = (_numbers + 3_000, _holdings + 50, _refusals + refusals, _log.Count + 300);
             await ProcessCluster.EventuallyAsync($"clients get numbers and locks after {fault}", async () =>
             {
                 await Task.WhenAll(clients.Where(static client => client.IsFaulted));
-                return _numbers >= numbers && _holdings >= holdings && _refusals >= refused;
+                return _numbers >= numbers && _holdings >= holdings && _refusals >= refused && _log.Count >= pushes;
             });
             Say($"{_numbers} numbers and {_holdings} locks after {fault}.");
         }
@@ -80,6 +82,8 @@ public sealed class RedisFaultTests(ITestOutputHelper output) : NetworkTest(outp
             var claim = await redis.CallAsync($"SET {name} {token} NX");
             _claims.Enqueue((name, token, claim));
             if (claim.StartsWith("-UNAVAILABLE", StringComparison.Ordinal)) Interlocked.Increment(ref _refusals);
+
+            if (number % 5 == turn % 5) await _log.WorkAsync(redis, token);
 
             var holds = await redis.CallAsync($"SET lock{which} {token} NX") == "+OK";
             if (holds) Assert.True(Interlocked.Increment(ref _holders[which]) == 1, $"lock{which} has two holders.");
@@ -107,6 +111,7 @@ public sealed class RedisFaultTests(ITestOutputHelper output) : NetworkTest(outp
     private async Task CheckAsync()
     {
         using var redis = new RedisCaller(Nodes, 0);
+        await _log.CheckAsync(redis);
         foreach (var errors in _increments.Where(static each => each.Reply[0] == '-').CountBy(static each => each.Reply))
             Say($"{errors.Value} times {errors.Key}");
         foreach (var replies in _increments.GroupBy(static each => each.Key, static each => each.Reply))

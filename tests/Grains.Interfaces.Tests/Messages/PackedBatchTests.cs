@@ -108,7 +108,7 @@ public sealed class PackedBatchTests
     private static bool IsNew(FieldInfo field) => field.FieldType == typeof(WriteId)
         || field.FieldType == typeof(PartitionPart) || field.FieldType == typeof(RowPage)
         || field.Name is "_receipts" or "<Parted>k__BackingField" or "<IsTransaction>k__BackingField" or "<Replaces>k__BackingField"
-            or "<LastTerm>k__BackingField" or "<WaitsBriefly>k__BackingField";
+            or "<LastTerm>k__BackingField" or "<WaitsBriefly>k__BackingField" or "<IsLong>k__BackingField";
 
     private static bool IsRequired(FieldInfo field) => new NullabilityInfoContext().Create(field).ReadState == NullabilityState.NotNull;
 

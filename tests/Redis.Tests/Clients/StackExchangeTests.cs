@@ -24,14 +24,14 @@ public sealed class StackExchangeTests(RedisCluster cluster)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_transaction_that_overfills_a_list_throws_and_changes_nothing(bool hasOtherKey)
+    public async Task A_transaction_with_too_large_an_element_throws_and_changes_nothing(bool hasOtherKey)
     {
         await using var redis = await ConnectionMultiplexer.ConnectAsync(cluster.ConfigurationOf(0));
         var (database, queue, job) = (redis.GetDatabase(), RedisCluster.NewKey(), new string('j', 600_000));
         await database.ListLeftPushAsync(queue, job);
         var transaction = database.CreateTransaction();
         Task first = hasOtherKey ? transaction.HashSetAsync($"{queue}:job", "State", "Enqueued") : transaction.KeyExpireAsync(queue, Hour);
-        Task[] parts = [first, transaction.ListLeftPushAsync(queue, job)];
+        Task[] parts = [first, transaction.ListLeftPushAsync(queue, job + job)];
 
         Assert.Contains("MaxValueBytes", (await Assert.ThrowsAsync<RedisServerException>(() => transaction.ExecuteAsync())).Message);
 

@@ -80,9 +80,8 @@ public sealed partial class RedisImportTests(ImportTarget target) : IClassFixtur
     public async Task A_dry_run_names_exactly_the_keys_that_the_import_leaves_out(bool scans)
     {
         using var source = new SourceServer("--databases 32");
-        // A list has a byte for its version, and three for the length of such an element.
-        var (value, element) = (new string('v', MaxValueBytes), new string('e', MaxValueBytes - 4));
-        source.Run($"SET fits {value}; SET string {value}v; RPUSH full {element}; RPUSH list {element}e");
+        var value = new string('v', MaxValueBytes);
+        source.Run($"SET fits {value}; SET string {value}v; RPUSH full {value} {value}; RPUSH list {value}e");
         source.Run($"SET {new string('k', 1_025)} 1; SET {new string('\u00ff', 342)} 1; SELECT 19; SET last 1; SELECT 17; SET taken 1");
         source.Run($"SELECT 20; MSET {string.Join(' ', Enumerable.Range(10, 30).Select(static i => $"beyond{i} 1"))}");
         await KvAsync(0, $"put db17 k v --url {target.Cluster.Url}");
@@ -96,7 +95,7 @@ public sealed partial class RedisImportTests(ImportTarget target) : IClassFixtur
 
         Assert.Equal(dry.Split('\n')[..35].Order(), said.Split('\n')[..35].Order());
         Assert.Equal(35, UnfitIn(said).Length);
-        foreach (var reason in "has 300,001;about 300,001;takes 1,025;takes 1,026;0 to 19;not linearizable;\"\\xff\\xff".Split(';'))
+        foreach (var reason in "string has 300,001;list has 300,001;takes 1,025;takes 1,026;0 to 19;not linearizable;\"\\xff\\xff".Split(';'))
             Assert.Contains(reason, said);
         Assert.Equal(":3; *1 $3 old; +OK; $1 1", await target.RunAsync("DBSIZE; LRANGE list 0 -1; SELECT 19; GET last"));
         using var http = new HttpClient();

@@ -11,7 +11,7 @@ public sealed class AbortTests(AbortTests.Node node) : IClassFixture<AbortTests.
     [InlineData("SETRANGE @a 2000000 x")]
     [InlineData("SETRANGE @b 2000000 x")]
     [InlineData("RENAME @a @c; SETRANGE @c 2000000 x")]
-    [InlineData("RPUSH @b HALF HALF")]
+    [InlineData("RPUSH @b x HALFHALF")]
     [InlineData("MSET @b 1 @c HALFHALF")]
     [InlineData("SADD @b x; SRANDMEMBER @b -2000000")]
     [InlineData("SETRANGE @b 20000 x; COPY @b @c; LCS @b @c")]

@@ -32,12 +32,15 @@ public sealed class LargeTagTests(RedisCluster cluster)
     }
 
     [Theory]
-    [InlineData(999, 1)]
-    [InlineData(1_000, 10)]
-    public async Task A_scan_with_a_large_count_has_pages_and_misses_nothing_while_they_are_removed(int count, int leastPages)
+    [InlineData(3_500, 999, 1)]
+    [InlineData(3_500, 1_000, 3)]
+    [InlineData(12_000, 100, 100)]
+    [InlineData(12_000, 1_000, 10)]
+    public async Task A_scan_with_a_large_count_or_set_has_pages_and_misses_nothing_while_they_are_removed(
+        int size, int count, int leastPages)
     {
         using var client = await cluster.ConnectAsync();
-        string[] members = [.. Enumerable.Range(0, 12_000).Select(static i => $"item{i}")];
+        string[] members = [.. Enumerable.Range(0, size).Select(static i => $"item{i}")];
         await client.CallAsync(["SADD", _tag, .. members]);
         var (cursor, pages) = ("0", new List<string[]>());
         do

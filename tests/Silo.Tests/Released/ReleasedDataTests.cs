@@ -57,6 +57,37 @@ public sealed class ReleasedDataTests
         await AssertRestoresAsync(release, $"restore {Path.Combine(data.Info.FullName, "points")}");
     }
 
+    [Theory]
+    [InlineData("f102031", "{tag}1")]
+    [InlineData("d18e6e84", "1")]
+    [InlineData("8847e8fb", "{tag}1")]
+    public async Task Its_Redis_collections_grow_larger_than_a_value_and_keep_their_elements(string release, string name)
+    {
+        using var data = new DataDirectory();
+        await ExtractAsync(release, data.Info.FullName);
+        var settings = new UpSettings(5, 0, data.Settings) { Redis = new() { Port = TestPorts.Free(5) } };
+        await using var up = await UpApplication.StartAsync(settings, CancellationToken.None);
+        using var redis = await RespClient.ConnectAsync(settings.Redis.Port);
+        var expected = JsonElement.Parse(await File.ReadAllBytesAsync(Path.Combine(Here(), $"{release}.json"))).GetProperty("redis");
+        string[] names = [.. Enumerable.Range(0, 1_200).Select(static number => $"{number}".PadRight(1_000, '.'))];
+        (string Key, string[] Growth, string[] Shrinkage)[] collections =
+        [
+            ($"h{name}", ["HSET", .. names.SelectMany(static each => (string[])[each, "1"])], ["HDEL", .. names]),
+            ($"s{name}", ["SADD", .. names], ["SREM", .. names]),
+            ($"z{name}", ["ZADD", .. names.SelectMany(static each => (string[])["1", each])], ["ZREM", .. names]),
+            ($"l{name}", ["RPUSH", .. names], ["LTRIM", "0", $"{-names.Length - 1}"]),
+        ];
+        foreach (var (key, growth, shrinkage) in collections)
+        {
+            Assert.Equal(":1\r\n", await redis.CallAsync("EXISTS", key));
+            // It is refused until the feature level has risen.
+            await Eventually.TrueAsync(async () => await redis.CallAsync([growth[0], key, .. growth[1..]]) is [':', ..], $"{key} grows");
+            await redis.CallAsync([shrinkage[0], key, .. shrinkage[1..]]);
+        }
+
+        await AssertRepliesAsync(settings.Redis.Port, expected.EnumerateArray());
+    }
+
     private static async Task AssertRestoresAsync(string release, string command, Stream? input = null)
     {
         var settings = new UpSettings(5, 0, StoreSettings.Memory) { Redis = new() { Port = TestPorts.Free(5) } };

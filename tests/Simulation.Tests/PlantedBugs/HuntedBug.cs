@@ -25,6 +25,9 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
     /// <summary>Whether those runs take backups.</summary>
     public bool Backups { get; init; }
 
+    /// <summary>Whether those runs have transactions on Redis lists.</summary>
+    public bool Collections { get; init; }
+
     /// <summary>Whether those runs have partitions.</summary>
     public bool Partitions { get; init; }
 
@@ -91,6 +94,8 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
         new(PlantedBug.OwnRowsTrusted, 30, ["pages-are-true"], Faults: ["crash", "cut-two-way", "loss"]) { Partitions = true },
         new(PlantedBug.NumberReused, 6, ["appends-are-numbered"]) { Partitions = true },
         new(PlantedBug.PageSkipsIntents, 12, ["pages-are-true"]) { Partitions = true },
+        new(PlantedBug.StalePagesRead, 12, ["strictly-serializable"]) { Collections = true },
+        new(PlantedBug.PagesNotStored, 12, ["no-exception"]) { Collections = true },
         new(PlantedBug.LateCopyCounts, 80, ["increments-count-once"], Faults: ["cut-one-way", "slow-disk"]),
     ];
 }

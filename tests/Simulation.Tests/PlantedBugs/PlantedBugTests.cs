@@ -9,7 +9,7 @@ namespace OrleansKv.PlantedBugs;
 /// <summary>The simulator finds every mistake that is planted, in few seeds, and nothing in the same seed without it.</summary>
 public sealed class PlantedBugTests(ITestOutputHelper output)
 {
-    private static readonly ConcurrentDictionary<(ulong Seed, bool, bool, bool, bool, bool, string?), SimulationResult> Clean = new();
+    private static readonly ConcurrentDictionary<(ulong Seed, bool, bool, bool, bool, bool, bool, string?), SimulationResult> Clean = new();
 
     public static TheoryData<string> CommonBugs => [.. HuntedBug.All.Where(static bug => !bug.IsRare).Select(static bug => bug.Name)];
 
@@ -56,7 +56,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     {
         var faults = bug.Faults is { } kinds ? string.Join(',', kinds) : null;
         var clean = Clean.GetOrAdd(
-            (seed, bug.RingChanges, bug.Changes, bug.Raises, bug.Backups, bug.Partitions, faults),
+            (seed, bug.RingChanges, bug.Changes, bug.Raises, bug.Backups, bug.Partitions, bug.Collections, faults),
             static (run, bug) => Run(run.Seed, null, bug), bug);
         Assert.True(clean.Violations.IsEmpty, $"Seed {seed} fails without a planted bug: {string.Join("; ", clean.Violations.Take(3).Select(Describe))}");
     }
@@ -68,7 +68,9 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
             PlantedBug = planted,
             FixedRing = bug is not { RingChanges: true },
             Faults = bug?.Faults,
-            Linearizable = false,
+            Linearizable = bug is { Collections: true } ? null : false,
+            Transactions = bug is { Collections: true },
+            Collections = bug is { Collections: true },
             Defaults = false,
             Changes = bug?.Changes,
             Raises = bug is { Raises: true },

@@ -53,6 +53,24 @@ public sealed class FewSeedsTests
     }
 
     [Fact]
+    public async Task Lists_in_pages_are_serializable_under_faults_and_a_run_is_the_same_each_time()
+    {
+        var options = new SimulationOptions
+        {
+            Seed = 1,
+            Transactions = true,
+            Collections = true,
+            Faults = ["crash", "cut-two-way"],
+            Injections = 2,
+        };
+        var result = await WorldThread.Start(() => SimulationRun.Execute(options));
+
+        SeedTests.AssertKept([result]);
+        Assert.NotEmpty(result.Faults);
+        Assert.Equal(result.TraceHash, (await WorldThread.Start(() => SimulationRun.Execute(options))).TraceHash);
+    }
+
+    [Fact]
     public async Task Partitions_are_read_and_appended_to_under_faults_and_a_run_is_the_same_each_time()
     {
         var options = new SimulationOptions { Seed = 1, Partitions = true, Faults = ["crash", "cut-two-way"], Injections = 2 };

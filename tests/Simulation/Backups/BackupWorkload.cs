@@ -77,7 +77,7 @@ internal sealed class BackupWorkload(SimulatedWorld world)
         var lists = world.History.Transactions.SelectMany(static each => each.Steps).Select(static step => step.Key).Distinct().ToList();
         foreach (var (number, (state, isRepository)) in _points.Index())
         {
-            ListStep[] reads = [.. lists.Select(key => new ListStep(key, Seen: ListRequests.ListOf(ContentOf(state, key))))];
+            ListStep[] reads = [.. lists.Select(key => new ListStep(key, Seen: ListIn(state, key)))];
             var read = new ListTransaction(FirstNumber + number, TransactionPath.Grain, reads);
             read.Attempts.Add(new(state.Began, state.Ended, CallOutcome.Ok, reads));
             world.History.Transactions.Add(read);
@@ -85,6 +85,10 @@ internal sealed class BackupWorkload(SimulatedWorld world)
             world.History.RestorePoints.Add((state, [.. Kinds.Skip(isRepository ? 0 : 1).Select(static each => each.Name)]));
         }
     }
+
+    private static int[] ListIn(RestoredState state, ObjectKey key) => ContentOf(state, key) is var content && PageNames.IsHead(content)
+        ? RedisLists.Read(content!, id => PageNames.BytesOf(PageNames.KeyOf(key, id), ContentOf(state, PageNames.KeyOf(key, id))))
+        : ListRequests.ListOf(content);
 
     private static ValueContent? ContentOf(RestoredState state, ObjectKey key) =>
         RegisterRecords.ProposalOf(state.Sets.GetValueOrDefault(key))?.Content;

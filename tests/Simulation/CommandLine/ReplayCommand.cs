@@ -14,6 +14,7 @@ internal static class ReplayCommand
         if (options.Transactions) command.Append(" --transactions");
         if (options.Raises) command.Append(" --raises");
         if (options.Backups) command.Append(" --backups");
+        if (options.Collections) command.Append(" --collections");
         if (options.Partitions) command.Append(" --partitions");
         if (options.Faults is { } faults) Append("--faults", FaultNames.Format(faults));
         if (options.FixedRing) command.Append(" --fixed-ring");

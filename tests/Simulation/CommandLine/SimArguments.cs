@@ -37,6 +37,9 @@ internal sealed class SimArguments
     private readonly Option<bool> _raises = new("--raises") { Description = "All buckets begin with a small n, which rises." };
     private readonly Option<bool> _backups =
         new("--backups") { Description = "Only transactions, while backups and increments are taken." };
+    private readonly Option<bool> _collections =
+        new("--collections") { Description = "With --transactions or --backups: the lists are Redis lists, stored in small pages." };
+
     private readonly Option<bool> _partitions =
         new("--partitions") { Description = "The buckets have partitions, and clients append, trim and read ranges." };
     private readonly Option<bool?> _changes = new("--changes")
@@ -85,7 +88,7 @@ internal sealed class SimArguments
         {
             _seed, _runs, _minutes, _faults, _fixedRing, _linearizable, _changes, _scenario, _nodes, _clients, _operations, _injections,
             _planted, _trace, _hashes, _shrink, _shrinkMinutes, _jobs, _replication, _defaults, _wrongClock, _transactions, _raises,
-            _backups, _partitions,
+            _backups, _partitions, _collections,
         };
     }
 
@@ -126,6 +129,7 @@ internal sealed class SimArguments
                 Raises = parsed.GetValue(_raises),
                 Backups = parsed.GetValue(_backups),
                 Partitions = parsed.GetValue(_partitions),
+                Collections = parsed.GetValue(_collections),
                 Changes = parsed.GetValue(_changes),
                 Defaults = parsed.GetValue(_defaults),
                 Scenario = parsed.GetValue(_scenario) ?? (ShapesRandomRun(parsed) ? null : DirectedScenario.Finding(planted)?.Name),
@@ -182,6 +186,8 @@ internal sealed class SimArguments
         if (Array.Find([_raises, _backups, _partitions], option => parsed.GetValue(option)) is { } own
             && new Option[] { _replication, _linearizable, _transactions }.Any(option => parsed.GetResult(option) is { Implicit: false }))
             errors.Add($"{own.Name} has its own clients: leave out --replication, --linearizable and --transactions.");
+        if (parsed.GetValue(_collections) && !parsed.GetValue(_transactions) && !parsed.GetValue(_backups))
+            errors.Add("--collections needs --transactions or --backups.");
         if (parsed.GetValue(_partitions)
             && new Option[] { _raises, _backups, _changes }.Any(option => parsed.GetResult(option) is { Implicit: false }))
             errors.Add("--partitions has its own clients: leave out --raises, --backups and --changes.");

@@ -29,6 +29,9 @@ internal sealed record SimulationOptions
     /// <summary>True if the buckets have partitions, and clients append, trim and read ranges.</summary>
     public bool Partitions { get; init; }
 
+    /// <summary>True if the lists of transactions are Redis lists, which are stored in pages.</summary>
+    public bool Collections { get; init; }
+
     /// <summary>Whether mirrors follow change feeds. Null: the seed decides, unless <see cref="Linearizable"/> is given.</summary>
     public bool? Changes { get; init; }
 

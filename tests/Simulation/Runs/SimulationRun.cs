@@ -62,7 +62,7 @@ internal sealed class SimulationRun
         if (options.Raises) _raises = new RaiseWorkload(_world);
         if (options.Backups) _backups = new BackupWorkload(_world);
         if (options.Partitions) _partitions = new PartitionWorkload(_world);
-        if (_world.Plan.HasTransactions) _transactions = new TransactionWorkload(_world);
+        if (_world.Plan.HasTransactions) _transactions = new TransactionWorkload(_world, options.Collections);
         else if (options.Changes ?? (options is { Linearizable: null, Partitions: false }
             && Randomness.Stream(options.Seed, "feeds").Chance(0.5)))
             _mirrors = new MirrorWorkload(_world);

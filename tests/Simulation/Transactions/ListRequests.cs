@@ -20,7 +20,9 @@ internal static class ListRequests
         _ => TransactAsync(node, transaction),
     };
 
-    public static int[] ListOf(ValueContent? content) => Parse(content is null ? "" : Encoding.ASCII.GetString(content.Value.AsSpan()));
+    public static int[] ListOf(ValueContent? content) => content?.ContentType == RedisLists.MediaType
+        ? RedisLists.Read(content, static _ => null)
+        : Parse(content is null ? "" : Encoding.ASCII.GetString(content.Value.AsSpan()));
 
     public static TransactionPlan PlanOf(IEnumerable<ListStep> steps) =>
         new([.. steps.GroupBy(static step => step.Key, OperationOf).Select(static key => new KeySteps(key.Key, [.. key]))]);
@@ -37,7 +39,10 @@ internal static class ListRequests
         })]);
     }
 
-    private static int[] ListOf(ByteStrings replies) => Parse(Encoding.ASCII.GetString(replies.Items[0]).Split("\r\n")[1]);
+    private static int[] ListOf(ByteStrings replies) =>
+        replies.Items[0] is [(byte)'$', ..] and var text
+            ? Parse(Encoding.ASCII.GetString(text).Split("\r\n")[1])
+            : RedisLists.Parse(replies.Items[0]);
 
     private static int[] Parse(string text) =>
         [.. text.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(static each => int.Parse(each, CultureInfo.InvariantCulture))];
@@ -47,7 +52,8 @@ internal static class ListRequests
     private static RegisterOperation OperationOf(ListStep step)
     {
         var (action, line) = step.Element is null ? (RegisterAction.Read, "GET k") : (RegisterAction.Commands, $"APPEND k {step.Element},");
-        return new(action) { Commands = CommandBatch.Of([[.. line.Split(' ').Select(Encoding.ASCII.GetBytes)]]) };
+        var command = RedisLists.Has(step.Key) ? RedisLists.CommandOf(step) : [.. line.Split(' ').Select(Encoding.ASCII.GetBytes)];
+        return new(action) { Commands = CommandBatch.Of([command]) };
     }
 
     private static async Task<ListReply> RunCommandAsync(SimulatedNode node, ListStep step)
@@ -61,13 +67,31 @@ internal static class ListRequests
     {
         var keys = transaction.Steps.Select(static step => step.Key).Distinct().ToList();
         ListStep[] done = [.. transaction.Steps];
+        var hasGivenUp = false;
         var plan = new TransactionPlan([.. keys.Select(static key => new KeySteps(key, [RegisterOperation.Read]))])
         {
             Timeout = transaction.Timeout,
-            Then = answers => new(Compute(answers)),
+            Then = answers => RedisLists.Has(keys[0]) ? ComputeOnPagesAsync(answers) : new(Compute(answers)),
         };
         var (error, _) = await node.Service<ITransactionRunner>().RunAsync(plan, default);
+        if (hasGivenUp) error ??= new RequestError(KvErrorCode.QuorumNotMet, "Pages could not be read or stored.").NotDone();
         return new(error, error is null ? done : null);
+
+        async ValueTask<ImmutableArray<KeySteps>?> ComputeOnPagesAsync(ImmutableArray<RegisterAnswer?> answers)
+        {
+            var writes = ImmutableArray.CreateBuilder<KeySteps>();
+            foreach (var (key, answer) in keys.Zip(answers))
+            {
+                var own = transaction.Steps.Index().Where(step => step.Item.Key == key).ToList();
+                var ran = await RedisLists.RunAsync(node, answer!.Steps!.Value[0].Content, own.ConvertAll(static step => step.Item));
+                if (hasGivenUp = ran is null) return null;
+                foreach (var ((i, step), seen) in own.Zip(ran!.Value.Seen))
+                    done[i] = step.Element is null ? step with { Seen = seen } : step;
+                if (ran.Value.Write is { } write) writes.Add(new(key, [write]));
+            }
+
+            return writes.ToImmutable();
+        }
 
         ImmutableArray<KeySteps> Compute(ImmutableArray<RegisterAnswer?> answers)
         {
@@ -93,6 +117,9 @@ internal static class ListRequests
             IdempotencyKey = transaction.HasIdempotencyKey ? $"T{transaction.Number}" : null,
         };
         var (error, results) = await node.Service<IGrainFactory>().GetGrain<ITransactionGrain>(0).TransactAsync(request, default);
+        // It has committed, but the pages of what it read could not be had.
+        if (error is null && results.Any(static result => PageNames.IsHead(result.Value?.Content)))
+            error = new(KvErrorCode.QuorumNotMet, "A list was not read.") { Outcome = FailureOutcome.Unknown };
         return error is not null ? new(error) : new(null, [.. transaction.Steps.Zip(results, static (step, result) => step with
         {
             Seen = step.Element is null ? step.Seen ?? ListOf(result.Value?.Content) : null,
@@ -101,6 +128,11 @@ internal static class ListRequests
 
         TransactionOperation Translate(ListStep step) => step switch
         {
+            { Element: { } last } when RedisLists.Has(step.Key) => new(TransactionAction.Put, step.Key)
+            {
+                Value = RedisLists.BytesOf(lists[step.Key] = [.. lists[step.Key], last]),
+                ContentType = RedisLists.MediaType,
+            },
             { Element: { } last } => new(TransactionAction.Put, step.Key) { Value = BytesOf(lists[step.Key] = [.. lists[step.Key], last]) },
             { Seen: null } => new(TransactionAction.Get, step.Key),
             { Revision: null } => new(TransactionAction.Check, step.Key) { Condition = new(MustBeAbsent: true, []) },

@@ -5,7 +5,7 @@ using OrleansKv.Simulation.World;
 namespace OrleansKv.Simulation.Transactions;
 
 /// <summary>A run's transactions, on a few hot keys of two buckets.</summary>
-internal sealed class TransactionWorkload(SimulatedWorld world)
+internal sealed class TransactionWorkload(SimulatedWorld world, bool hasCollections)
 {
     /// <summary>So often a new key takes the oldest one's place. Lists stay short, and only the sweep frees an abandoned key.</summary>
     private static readonly TimeSpan KeyTime = TimeSpan.FromSeconds(1);
@@ -42,7 +42,7 @@ internal sealed class TransactionWorkload(SimulatedWorld world)
         }));
     }
 
-    private static ObjectKey KeyOf(int number) => new(Buckets[number % Buckets.Length], $"k{number}");
+    private ObjectKey KeyOf(int number) => new(Buckets[number % Buckets.Length], $"{(hasCollections ? RedisLists.Prefix : 'k')}{number}");
 
     private ObjectKey PickKey(Random random) => KeyOf((int)(world.Now / KeyTime) + random.Next(_hotKeys));
 }

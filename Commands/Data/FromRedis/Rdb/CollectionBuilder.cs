@@ -3,7 +3,7 @@ using OrleansKv.Redis.Commands.Values;
 namespace OrleansKv.Commands.Data.FromRedis.Rdb;
 
 /// <summary>Collects a hash, list, set or sorted set in its stored form. Beyond the limit, it only adds up the size.</summary>
-internal sealed class CollectionBuilder(KeyType type, RdbInput input, int maxBytes, long now)
+internal sealed class CollectionBuilder(KeyType type, RdbInput input, int maxBytes, int maxElementBytes, long now)
 {
     private readonly List<Entry> _entries = [];
     private long _size = sizeof(byte);
@@ -35,7 +35,12 @@ internal sealed class CollectionBuilder(KeyType type, RdbInput input, int maxByt
     {
         if (_expiringFields > 0)
             return RedisValue.Unfit($"{_expiringFields:N0} field(s) of the hash have an expiry, and OrleansKv has no field expiry.");
-        if (_size > maxBytes) return RedisValue.TooLarge($"the {CollectionFormat.NameOf(type)} takes about", _size, maxBytes);
+        var name = CollectionFormat.NameOf(type);
+        if (_size > maxBytes && maxBytes == maxElementBytes) return RedisValue.TooLarge($"the {name} takes about", _size, maxBytes);
+        if (_size > maxBytes)
+            return RedisValue.Unfit($"too large: the {name} takes about {_size:N0} bytes, and an import takes {maxBytes:N0}.");
+        if (_entries.Max(static entry => (int?)Math.Max(entry.Name.Length, entry.Value.Length)) is { } longest && longest > maxElementBytes)
+            return RedisValue.TooLarge($"an element of the {name} has", longest, maxElementBytes);
         if (_entries.Count == 0) return default;
         var names = _entries.Select(static entry => Encoding.Latin1.GetString(entry.Name.Span));
         if (type != KeyType.List && names.Distinct().Count() < _entries.Count) throw input.Damaged("a collection has a member twice");

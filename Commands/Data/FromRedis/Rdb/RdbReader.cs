@@ -3,14 +3,14 @@ using OrleansKv.Primitives.Rules;
 namespace OrleansKv.Commands.Data.FromRedis.Rdb;
 
 /// <summary>Reads an RDB file of Redis or Valkey. Damage is a <see cref="CommandException"/>, at the latest after the last key.</summary>
-internal sealed class RdbReader(RdbInput input, int maxValueBytes, long now)
+internal sealed class RdbReader(RdbInput input, int maxValueBytes, long now, int maxCollectionBytes = 0)
 {
     /// <summary>A replica's snapshot may end with so many random hex digits.</summary>
     public const int EndMarkBytes = 40;
 
     private const int NewestOfRedis = 15, OldestOfValkey = 80, NewestOfValkey = 81, FirstWithChecksum = 5;
 
-    private readonly RdbValues _values = new(input, maxValueBytes, now);
+    private readonly RdbValues _values = new(input, maxValueBytes, Math.Max(maxValueBytes, maxCollectionBytes), now);
     private bool _isValkey;
     private bool _isOfAof;
 

@@ -34,12 +34,12 @@ internal enum RdbType
 }
 
 /// <summary>Reads the values of a file or of DUMP. The time, in Unix milliseconds, judges the expiry of hash fields.</summary>
-internal sealed class RdbValues(RdbInput input, int maxBytes, long now)
+internal sealed class RdbValues(RdbInput input, int maxBytes, int maxCollectionBytes, long now)
 {
     private const int PlainNode = 1, PackedNode = 2;
 
     /// <summary>Packed elements take at most four times their stored size: a single digit has 8 bytes in a wide intset.</summary>
-    private readonly int _maxPackedBytes = (4 * maxBytes) + (64 * 1024);
+    private readonly int _maxPackedBytes = (4 * maxCollectionBytes) + (64 * 1024);
 
     /// <summary>Null for an unknown type, whose end cannot be found.</summary>
     public RedisValue? Read(RdbType type) => type switch
@@ -61,7 +61,7 @@ internal sealed class RdbValues(RdbInput input, int maxBytes, long now)
 
     private RedisValue ReadCollection(KeyType keyType, RdbType type)
     {
-        var items = new CollectionBuilder(keyType, input, maxBytes, now);
+        var items = new CollectionBuilder(keyType, input, maxCollectionBytes, maxBytes, now);
         var firstExpiry = type is RdbType.ExpiringHash or RdbType.ExpiringHashListpack ? input.ReadInteger(8) : 0;
         switch (type)
         {

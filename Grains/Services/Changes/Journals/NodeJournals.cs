@@ -61,7 +61,7 @@ internal sealed class NodeJournals(
         var isFirstCopy = cause == CommitCause.Exchange
             ? held is { IsNothing: true }
             : held is null or { IsNothing: true } && IsAcceptedAgain(set);
-        if (isFirstCopy && firstCopies.IsUnderWay(range, journal.Head)) return null;
+        if (PartitionNames.IsPage(key.Key) || (isFirstCopy && firstCopies.IsUnderWay(range, journal.Head))) return null;
         if (held is not null && set.IsRegister() && ShowsSame(held, set)) return null;
         var now = JournalEntry.NumberAt(time.GetUtcNow());
         var entry = JournalEntry.Of(key, set, deletions.CutoffOf(key), now / 1_000);
