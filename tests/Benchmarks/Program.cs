@@ -1,5 +1,6 @@
 using OrleansKv.Benchmarks;
 using OrleansKv.Benchmarks.Changes;
+using OrleansKv.Benchmarks.Collections;
 using OrleansKv.Benchmarks.Http;
 using OrleansKv.Benchmarks.Neighbors;
 using OrleansKv.Benchmarks.Partitions;
@@ -40,6 +41,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["neighbors"] = NeighborsBenchmark.RunAsync,
     ["several"] = SeveralBenchmark.RunAsync,
     ["partitions"] = PartitionsBenchmark.RunAsync,
+    ["collections"] = CollectionsBenchmark.RunAsync,
     ["providers"] = ProvidersBenchmark.RunAsync,
     ["order"] = OrderBenchmark.RunAsync,
 };
