@@ -90,7 +90,8 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
     private BatchPacker Add(KeyInterval? keys) => keys is null ? Add(false) : Add(true).Add(keys.From).Add(keys.To).Add(keys.IsReverse);
 
     private BatchPacker Add(RowPage? page) => page is null ? this
-        : Add(page.Rows, static (to, row) => to.Add(row.Key).Add(row.Content).Add(row.Digest).Add((long)row.State)).Add(page.UpTo);
+        : Add(page.Rows, static (to, row) => to.Add(row.Key).Add(row.Content).Add(row.Digest).Add((long)row.State)).Add(page.UpTo)
+        .Add((long?)page.Checksum);
 
     private BatchPacker Add(KeyPart? part) => part is null ? Add(false) : Add(true)
         .Add(part.Steps, static (to, step) => to.Add(step)).Add(part.MaxBytes).Add(part.Owner).Add(part.Written).Add(part.Stamp);

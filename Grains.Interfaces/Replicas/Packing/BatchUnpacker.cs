@@ -139,7 +139,7 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
         {
             Steps = Steps(static source => source.Answer() ?? throw Damaged()) is { IsDefault: false } steps ? steps : null,
             Holder = TransactionId(),
-            Page = flag == 2 ? new(List(static source => source.Row()), Text()) : null,
+            Page = flag == 2 ? new(List(static source => source.Row()), Text()) { Checksum = (ulong?)NumberOrNull() } : null,
         };
 
     private PageRow Row() => new(Text(), Content(), (uint)Number(), (RowState)Number());
