@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Coordination;
 using OrleansKv.Coordination.Buckets;
+using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
@@ -66,6 +67,8 @@ internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
             .AddSingleton(NewPace(options))
             .AddSingleton<TransferProgress>()
             .AddSingleton<Registers>()
+            .AddSingleton<PageCache>()
+            .AddLogging()
             .AddSingleton(new ScriptThreads(time))
             .AddSingleton(new DeletionJournal(states, coordination.Deletions, silo))
             .BuildServiceProvider();
