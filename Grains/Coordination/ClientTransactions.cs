@@ -1,4 +1,3 @@
-using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Transactions;
 using OrleansKv.Transactions;

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Backup;
 using OrleansKv.Coordination.Buckets;
-using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Coordination.Reads;

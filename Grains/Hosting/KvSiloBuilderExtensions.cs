@@ -12,7 +12,6 @@ using OrleansKv.Changes;
 using OrleansKv.Configuration;
 using OrleansKv.Coordination.Buckets;
 using OrleansKv.Coordination.Catalog;
-using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.DataTypes;
 using OrleansKv.Coordination.Health;

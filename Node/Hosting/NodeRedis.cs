@@ -4,7 +4,7 @@ using OrleansKv.Catalog;
 using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Client.Api.Hosting.Connections;
 using OrleansKv.Coordination;
-using OrleansKv.Coordination.Collections;
+using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Identity;
 using OrleansKv.Primitives.Rules;

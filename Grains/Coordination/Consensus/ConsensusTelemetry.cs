@@ -30,4 +30,7 @@ internal static partial class ConsensusLog
 {
     [LoggerMessage(1050, LogLevel.Warning, "The consensus step {Step} failed in key range {Range}: {Reason}")]
     public static partial void StepFailed(this ILogger logger, ConsensusStep step, int range, string reason);
+
+    [LoggerMessage(1051, LogLevel.Debug, "The unused pages of large collections were not removed this time: {Reason}")]
+    public static partial void PagesNotSwept(this ILogger logger, string reason);
 }

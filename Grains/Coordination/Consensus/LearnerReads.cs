@@ -11,7 +11,6 @@
 // 6. So does a command on a large collection, unless this node's cache has all the pages that it reads.
 
 using System.Collections.Concurrent;
-using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Redis.Commands.Pages;

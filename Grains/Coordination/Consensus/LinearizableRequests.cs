@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Redis;
 using OrleansKv.Redis.Commands.Table;

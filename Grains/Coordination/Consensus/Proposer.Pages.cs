@@ -6,7 +6,6 @@
 // 2. Commands do no I/O. One that lacks a page changes nothing, leaves its round, and joins a later one with its pages and its seed.
 // 3. A page's key has at most one round under way, as any key. So no round that has read a tombstone overtakes the page's return.
 // 4. Only a restore proposes a head unchecked. Its pages come in any order, and sweeps leave them.
-using OrleansKv.Coordination.Collections;
 using OrleansKv.Redis.Commands.Pages;
 
 namespace OrleansKv.Coordination.Consensus;

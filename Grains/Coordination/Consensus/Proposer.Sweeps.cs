@@ -6,10 +6,8 @@
 // 3. A sweep lasts no longer than its term. Another proposer's pages have higher ballots than its tombstones.
 // 4. The pages of a restore come before or after their head. No sweep begins while a node takes a restore. That node may fail, so
 //    restored pages also stay for a day, unless a client has written the key since.
-using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Redis.Commands.Pages;
-using OrleansKv.Services.Deletions;
 
 namespace OrleansKv.Coordination.Consensus;
 
@@ -63,7 +61,7 @@ internal sealed partial class Proposer
         return reply;
     }
 
-    /// <summary>What a failed sweep leaves, <see cref="PageSweep"/> finds later.</summary>
+    /// <summary>What a failed sweep leaves, the node's periodic pass finds later.</summary>
     private async Task SweepWhileDueAsync(PageGarbage garbage, ConsensusRequest request)
     {
         try
@@ -124,7 +122,7 @@ internal sealed partial class Proposer
         var (status, state) = await VisitAsync(request, key, garbage.Term);
         if (status != ConsensusStatus.Ok || await PagesInUseAsync(request, state) is not { } used) return ([], true, rest);
         stored.RemoveAll(used.Contains);
-        if (stored.Count > 0 && await PageSweep.IsRestoringAsync(range.Peers)) return ([], true, rest);
+        if (stored.Count > 0 && await CollectionPages.IsRestoringAsync(range.Peers)) return ([], true, rest);
         var notes = state is null ? new() : RegisterNotes.Read(state.Notes);
         var ofClient = notes.RestoredFrom > 0 || state is null || RegisterRecords.IsExpiry(state.Written) ? 0 : notes.Revision;
         var unused = new List<PageId>(stored.Count);

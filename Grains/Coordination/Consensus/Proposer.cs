@@ -10,7 +10,6 @@
 // 5. Every quorum includes the own acceptor. While the range moves, it includes a majority of the old replicas and one of the new.
 // 6. An operation whose accept has failed may still be chosen. Its reply names the ballot, so that a retry does not apply it twice.
 
-using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Redis.Commands.Pages;

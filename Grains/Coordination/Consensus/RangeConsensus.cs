@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using OrleansKv.Changes;
-using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Redis.Commands.Scripts;
 

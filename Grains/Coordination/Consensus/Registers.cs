@@ -1,4 +1,3 @@
-using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Topology.Membership;
 using OrleansKv.Topology.Ring;

@@ -21,9 +21,6 @@ internal static partial class DeletionLog
 
     [LoggerMessage(1724, LogLevel.Debug, "Appends or trims of a partition could not be finished yet: {Reason}; the node tries again")]
     public static partial void PartitionsNotSwept(this ILogger logger, string reason);
-
-    [LoggerMessage(1725, LogLevel.Debug, "The unused pages of large collections were not removed this time: {Reason}")]
-    public static partial void PagesNotSwept(this ILogger logger, string reason);
 }
 
 internal static class DeletionMetrics

@@ -1,6 +1,5 @@
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Quorums;
-using OrleansKv.Reaping;
 using OrleansKv.Storage.Index;
 
 namespace OrleansKv.Services.Deletions;
@@ -23,14 +22,6 @@ internal sealed class PageSweep(Peers peers, NodeIndex index, Registers register
     /// <summary>By range, the checksum that its keys had at the last passes, and at how many.</summary>
     private readonly Dictionary<int, (ulong Checksum, int Passes)> _seen = [];
     private DateTimeOffset _next;
-
-    /// <summary>A node that does not answer may be taking one too.</summary>
-    public static async Task<bool> IsRestoringAsync(Peers peers)
-    {
-        var nodes = peers.Ring.Snapshot.Nodes.Where(peers.IsReachable).ToList();
-        var answers = await peers.AskAllAsync(nodes, static (IReapGrain node) => node.GetStatusAsync(), peers.Options.ReplicaTimeout);
-        return answers.Count < nodes.Count || answers.Values.Any(static status => status.IsRestoring);
-    }
 
     public void BeginRound(CancellationToken stopping)
     {

@@ -60,7 +60,8 @@ internal sealed class PartitionSweep(Peers peers, NodeIndex index, Registers reg
 
                     var read = await replica.ReadAsync(key, peers.Ring.Snapshot.VersionOf(keys.Range));
                     if (RegisterRecords.ProposalOf(read.Set) is not { } record) continue;
-                    if (RegisterNotes.Read(record.Notes).RestoredFrom > 0 && (isRestoring ??= await PageSweep.IsRestoringAsync(peers)))
+                    if (RegisterNotes.Read(record.Notes).RestoredFrom > 0
+                        && (isRestoring ??= await CollectionPages.IsRestoringAsync(peers)))
                         continue;
                     if (PartitionHead.Read(record.Content).Trims is not [var trim, ..])
                         releases.Add(RunAsync(key, new(RegisterAction.Release)));

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.DependencyInjection;
-using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Quorums;
 using OrleansKv.Coordination.Usage;

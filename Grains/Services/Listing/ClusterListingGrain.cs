@@ -4,7 +4,6 @@ using Orleans.GrainDirectory;
 using OrleansKv.Access;
 using OrleansKv.Admission.Load;
 using OrleansKv.Coordination.Buckets;
-using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.DataTypes;
 using OrleansKv.Coordination.Quorums;

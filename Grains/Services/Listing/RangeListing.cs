@@ -1,4 +1,3 @@
-using OrleansKv.Coordination.Collections;
 using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.DataTypes;
 using OrleansKv.Coordination.Quorums;

@@ -1,4 +1,4 @@
-using OrleansKv.Coordination.Collections;
+using OrleansKv.Coordination.Consensus;
 using OrleansKv.Redis.Commands.Pages;
 
 namespace OrleansKv.Services.Replication;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
-using OrleansKv.Coordination.Collections;
+using OrleansKv.Coordination.Consensus;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Redis.Commands.Pages;
 using OrleansKv.Redis.Commands.Values;

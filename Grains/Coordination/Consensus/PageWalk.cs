@@ -1,6 +1,6 @@
 using OrleansKv.Redis.Commands.Pages;
 
-namespace OrleansKv.Coordination.Collections;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>Finds the pages that a head leads to. Parents name their children, so it reads no leaves.</summary>
 internal static class PageWalk

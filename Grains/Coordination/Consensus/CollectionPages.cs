@@ -1,12 +1,12 @@
 using System.Runtime.InteropServices;
 using OrleansKv.Coordination.Buckets;
-using OrleansKv.Coordination.Consensus;
 using OrleansKv.Coordination.Quorums;
+using OrleansKv.Reaping;
 using OrleansKv.Redis.Commands.Pages;
 using OrleansKv.Redis.Commands.Text;
 using OrleansKv.Redis.Commands.Values;
 
-namespace OrleansKv.Coordination.Collections;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>Reads and stores the pages of large collections from outside their proposers. Safe on any thread.</summary>
 internal sealed class CollectionPages(Peers peers, Registers registers, BucketLookup buckets, PageCache cache)
@@ -28,6 +28,14 @@ internal sealed class CollectionPages(Peers peers, Registers registers, BucketLo
     /// <summary>The keys of a partition would lie with their pages, but its trims and pages know nothing of those.</summary>
     public static bool AreAllowed(Peers peers, string bucket) =>
         peers.Level >= FeatureLevel.PeerProof && peers.Catalog.SeparatorOf(bucket) is null;
+
+    /// <summary>Whether a node takes a restore. One that does not answer may do so.</summary>
+    public static async Task<bool> IsRestoringAsync(Peers peers)
+    {
+        var nodes = peers.Ring.Snapshot.Nodes.Where(peers.IsReachable).ToList();
+        var answers = await peers.AskAllAsync(nodes, static (IReapGrain node) => node.GetStatusAsync(), peers.Options.ReplicaTimeout);
+        return answers.Count < nodes.Count || answers.Values.Any(static status => status.IsRestoring);
+    }
 
     /// <summary>A page without bytes is not stored.</summary>
     public async Task<(RequestError? Error, byte[]? Page)> ReadAsync(ObjectKey owner, PageId id)

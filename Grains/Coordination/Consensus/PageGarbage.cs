@@ -1,7 +1,6 @@
-using OrleansKv.Coordination.Consensus;
 using OrleansKv.Redis.Commands.Pages;
 
-namespace OrleansKv.Coordination.Collections;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>What a proposer knows, during one term, of the pages that a sweep of one key may and may not remove. No I/O.</summary>
 internal sealed class PageGarbage(Term term)

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using OrleansKv.Admission.Memory;
 using OrleansKv.Redis.Commands.Pages;
 
-namespace OrleansKv.Coordination.Collections;
+namespace OrleansKv.Coordination.Consensus;
 
 /// <summary>The pages that a node has used lately, and the bounds of its work on large collections. Safe on any thread.</summary>
 internal sealed class PageCache : IDisposable
