@@ -72,8 +72,8 @@ public sealed partial class DocumentTests : ApiTest
     }
 
     [Theory]
-    [InlineData("GET", "r,timeout,sloppy,sibling,field,contains,count", "If-None-Match,Accept")]
-    [InlineData("HEAD", "r,timeout,sloppy,sibling,field,contains,count", "If-None-Match,Accept")]
+    [InlineData("GET", "r,timeout,sloppy,sibling,field,contains,count,limit,after", "If-None-Match,Accept")]
+    [InlineData("HEAD", "r,timeout,sloppy,sibling,field,contains,count,limit,after", "If-None-Match,Accept")]
     [InlineData("PUT", "w,timeout,sloppy,ttl", "Idempotency-Key,X-Kv-First-Attempt,X-Kv-Context,If-None-Match,If-Match")]
     [InlineData("DELETE", "w,timeout,sloppy", "Idempotency-Key,X-Kv-First-Attempt,X-Kv-Context,If-Match")]
     public async Task An_object_operation_names_its_parameters_and_headers(string method, string query, string headers)
