@@ -156,16 +156,21 @@ public sealed class LogStoreHistoryTests
         /// <summary>Writes wait for the disk before compaction begins, and come while its copies wait.</summary>
         private async Task CompactWhileWritingAsync()
         {
-            var gates = new Queue<TaskCompletionSource>();
+            var (gates, isOver) = (new Queue<TaskCompletionSource>(), false);
             _directory.BeforeSync = () =>
             {
-                gates.Enqueue(new TaskCompletionSource());
-                return gates.Last().Task;
+                lock (gates)
+                {
+                    // A sync on another thread may come after the last gate was opened.
+                    if (isOver) return Task.CompletedTask;
+                    gates.Enqueue(new TaskCompletionSource());
+                    return gates.Last().Task;
+                }
             };
             var writes = new List<(Task Task, (int, ObjectKey) Key, string Value)>();
             for (var i = _random.Next(1, 4); i > 0; i--) writes.Add(await StartAsync());
             var compaction = MaintainAsync();
-            while (gates.TryDequeue(out var gate))
+            while (NextGate() is { } gate)
             {
                 if (_random.Next(2) == 0) writes.Add(await StartAsync());
                 gate.SetResult();
@@ -177,6 +182,15 @@ public sealed class LogStoreHistoryTests
             {
                 await task;
                 _model[key] = (value, []);
+            }
+
+            TaskCompletionSource? NextGate()
+            {
+                lock (gates)
+                {
+                    isOver = !gates.TryDequeue(out var next);
+                    return next;
+                }
             }
         }
 
