@@ -26,8 +26,9 @@ internal sealed class Dispatcher(
         var parsed = spec is null ? null : new ParsedCommand(spec, command, session.Transaction.Database);
         session.Command = session.Parser.IsTrusted && command.Length > 0 ? command : null;
         if (spec is null || !CommandGroups.IsPublish(spec)) await session.PublishAsync();
-        // The queues keep the order of commands on keys. Others run here.
-        if (options.StrictOrder && spec is { Kind: CommandKind.Server, IsScript: false }) await session.Keys.WhenIdle();
+        // The queues keep the order of commands on keys, and of transactions. What only prepares those need not wait.
+        var onlyPrepares = spec?.Name is "multi" or "select" || session.Transaction.IsOpen;
+        if (options.StrictOrder && !onlyPrepares && spec is { Kind: CommandKind.Server, IsScript: false }) await session.Keys.WhenIdle();
         Reply? reply = null;
         try
         {
@@ -52,7 +53,7 @@ internal sealed class Dispatcher(
 
         if (refusal is not null) reply = session.Transaction.Refuse(spec, command, refusal);
         // An error may stop the pipeline, but not its earlier writes.
-        if (options.StrictOrder && reply is not null) await session.Keys.WhenIdle();
+        if (options.StrictOrder && reply is not null && (!onlyPrepares || reply.IsError)) await session.Keys.WhenIdle();
         if (reply is not null) session.Reply(reply);
         session.Command = null;
         if (session.Muted is > 0 and < long.MaxValue) session.Muted--;

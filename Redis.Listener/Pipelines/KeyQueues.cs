@@ -102,8 +102,8 @@ internal sealed class KeyQueues(IKeyStore store, StoreCaller caller, RedisOption
             {
                 foreach (var work in taken)
                 {
-                    if (work.Writes && caller.IsStopped()) work.Finish(WriteBarrier.Stopped);
-                    else work.Finish(await store.RunAsync(work.Batch, work.ArrivedAt, caller));
+                    var isStopped = work.Writes && caller.IsStopped();
+                    await work.FinishAsync(isStopped ? WriteBarrier.Stopped : await store.RunAsync(work.Batch, work.ArrivedAt, caller));
                 }
             }
 
@@ -130,7 +130,7 @@ internal sealed class KeyQueues(IKeyStore store, StoreCaller caller, RedisOption
         foreach (var work in taken)
         {
             var own = at..(at += work.Batch.Commands.Length);
-            work.Finish(result.Error is null ? new(null, ByteStrings.Of(result.Replies.Items[own])) : result);
+            await work.FinishAsync(result.Error is null ? new(null, ByteStrings.Of(result.Replies.Items[own])) : result);
         }
 
         return true;

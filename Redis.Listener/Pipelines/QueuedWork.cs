@@ -4,14 +4,23 @@ namespace OrleansKv.Redis.Listener.Pipelines;
 
 /// <summary>One command, or one transaction, that waits in <see cref="KeyQueues"/>. It has a place in the queue of each key.</summary>
 /// <param name="batch">What to run.</param>
-/// <param name="done">Gets the result, on any thread.</param>
-internal sealed class QueuedWork(KeyBatch batch, Action<CommandResult> done)
+/// <param name="done">Gets the result, on any thread. The work is finished when its task ends.</param>
+internal sealed class QueuedWork(KeyBatch batch, Func<CommandResult, Task> done)
 {
     /// <summary>About the memory of a key's queue.</summary>
     private const int PlaceBytes = 192;
 
     private readonly bool _mayUnlock =
         Array.Exists(batch.Commands, static each => each.Script is not null || each.Needs.HasFlag(CommandNeeds.Delete));
+
+    public QueuedWork(KeyBatch batch, Action<CommandResult> done)
+        : this(batch, result =>
+        {
+            done(result);
+            return Task.CompletedTask;
+        })
+    {
+    }
 
     public KeyBatch Batch { get; } = batch;
 
@@ -69,5 +78,5 @@ internal sealed class QueuedWork(KeyBatch batch, Action<CommandResult> done)
         && Batch.Commands[0] is var own && other.Batch.Commands[0] is var theirs && own.Spec == theirs.Spec
         && (own.Script is null || own.Script.Source.AsSpan().SequenceEqual(theirs.Script!.Source));
 
-    public void Finish(CommandResult result) => done(result.Error is { } error && Batch.OnlyReads ? new(error.NotDone()) : result);
+    public Task FinishAsync(CommandResult result) => done(result.Error is { } error && Batch.OnlyReads ? new(error.NotDone()) : result);
 }

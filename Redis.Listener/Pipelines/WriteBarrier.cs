@@ -68,6 +68,7 @@ internal sealed class WriteBarrier(Session session, RedisOptions options)
 
     public void Open()
     {
+        session.Transaction.AbortIfWrites();
         _isClosed = false;
         session.Replies.Resume();
     }

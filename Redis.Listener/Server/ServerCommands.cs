@@ -82,9 +82,8 @@ internal sealed class ServerCommands(
     {
         try
         {
-            // What these show, or tell others, must include the connection's earlier writes.
-            if (CommandGroups.IsKeyspace(spec) || CommandGroups.IsPublish(spec) || spec.Name is "wait" or "info")
-                await session.Keys.WhenIdle();
+            // What these show must include the connection's earlier writes. A PUBLISH comes from a transaction, which keeps that order.
+            if (CommandGroups.IsKeyspace(spec) || spec.Name is "wait" or "info") await session.Keys.WhenIdle();
             if (spec.Name is "flushdb" or "flushall")
                 return await keyspace.RunAsync(spec, command, session.Database, null, CancellationToken.None);
             if (CommandGroups.IsKeyspace(spec) || CommandGroups.IsPublish(spec)) return await RunInTurnAsync(session, spec, command);

@@ -101,10 +101,19 @@ internal sealed class Transaction(Session session, RedisOptions options)
         return Queued;
     }
 
+    /// <summary>For a stopped pipeline. Writes may have been queued before the failure was known.</summary>
+    public void AbortIfWrites()
+    {
+        if (_queued?.Exists(static step => step.MayWrite) == true) _refusal = Aborted;
+    }
+
     /// <summary>Runs EXEC. Returns its reply, or null if that is sent later.</summary>
     public async ValueTask<Reply?> ExecuteAsync(ServerCommands server, EvalCommands eval)
     {
         if (_queued is not { } queued) return Reply.Error("ERR EXEC without MULTI");
+        var isInOrder = IsOrderedByQueues(queued);
+        if (!isInOrder && (options.StrictOrder || queued.Exists(static step => step.IsPublish))) await session.Keys.WhenIdle();
+        if (session.Barrier.IsClosed) AbortIfWrites();
         if (!queued.TrueForAll(static step => step.HasKey)) await PrepareAsync(queued, server, eval);
         var onKeys = queued.FindAll(static step => step.HasKey);
         var (batch, refusal) = (BatchOf(onKeys), _refusal);
@@ -116,15 +125,23 @@ internal sealed class Transaction(Session session, RedisOptions options)
         {
             await session.Keys.WhenIdle();
         }
-        else if (onKeys.Count == queued.Count)
+        else if (isInOrder || onKeys.Count == queued.Count)
         {
             var later = session.ReplyLater();
-            session.Keys.Add(new(batch, done => later.Send(FailureOf(done) ?? Reply.Array(done.Replies.Items.Select(Reply.Encoded)))));
+            session.Keys.Add(new(batch, async result => later.Send(await FinishAsync(queued, result, server, eval))));
             return null;
         }
 
         return await FinishAsync(queued, await session.Keys.RunAsync(batch), server, eval);
     }
+
+    /// <summary>
+    /// Whether the transaction can wait in the key queues, and so share a commit with its neighbors. In strict order it may also publish,
+    /// if it has a write that a stopped pipeline would refuse.
+    /// </summary>
+    private bool IsOrderedByQueues(List<Step> steps) => steps.TrueForAll(static step => step.HasKey)
+        || (options.StrictOrder && steps.TrueForAll(static step => step.HasKey || step.IsPublish)
+            && steps.Exists(static step => step.HasKey && step.Command.Effect != CommandEffect.Reads));
 
     private KeyBatch BatchOf(List<Step> steps)
     {
@@ -181,7 +198,7 @@ internal sealed class Transaction(Session session, RedisOptions options)
 
     private static Reply? FailureOf(CommandResult result) => result.Error switch
     {
-        null => null,
+        null => ReferenceEquals(result, WriteBarrier.Stopped) ? Aborted : null,
         { Code: KvErrorCode.PreconditionFailed } => Reply.NullArray,
         var error => StoreErrors.ReplyOf(error),
     };
@@ -189,6 +206,10 @@ internal sealed class Transaction(Session session, RedisOptions options)
     private readonly record struct Step(ParsedCommand Command, PreparedScript? Script = null)
     {
         public bool HasKey => Command.Spec.Kind != CommandKind.Server || Script?.Command is not null;
+
+        public bool IsPublish => CommandGroups.IsPublish(Command.Spec);
+
+        public bool MayWrite => FailedWrites.MayWrite(Command, Command.Words);
 
         public bool RunsAlone => Script?.RunsAlone ?? Command.HasPattern;
     }

@@ -149,6 +149,55 @@ public sealed class BarrierTests(BarrierTests.Nodes nodes) : IClassFixture<Barri
         Assert.Equal(":2 :2 :2 :2 :2", await RunAsync(client, Before));
     }
 
+    [Theory]
+    [InlineData("INCR @ready")]
+    [InlineData("INCR @ready; INCR @more")]
+    [InlineData("INCR @ready; PUBLISH @news x")]
+    [InlineData("GET @ready; PUBLISH @news x")]
+    [InlineData("INCR @ready; PING")]
+    [InlineData("PUBLISH @news x")]
+    [InlineData("EVAL redis.call('incr',KEYS[1]) 1 @ready")]
+    public async Task A_transaction_that_is_queued_while_an_earlier_write_fails_neither_writes_nor_publishes(string steps)
+    {
+        using RespClient client = await nodes.Strict.ConnectAsync(), subscriber = await nodes.Strict.ConnectAsync();
+        await subscriber.RunAsync($"SUBSCRIBE {_key}news");
+
+        var replies = await RunAsync(client, $"{TooLarge}; MULTI; {steps}; EXEC; EXISTS @ready");
+
+        Assert.Matches(@"^-ERR \+OK (\+QUEUED |-BARRIER )+-EXECABORT :0$", replies);
+        await RunAsync(client, "PUBLISH @news first");
+        Assert.EndsWith("first\r\n", await subscriber.ReadAsync());
+    }
+
+    [Fact]
+    public async Task A_write_that_was_queued_in_a_stopped_pipeline_does_not_run_by_a_later_EXEC()
+    {
+        using var client = await nodes.Strict.ConnectAsync();
+        Assert.StartsWith("-ERR +OK", await RunAsync(client, $"{TooLarge}; MULTI; INCR @ready"));
+        Assert.Equal("-EXECABORT :0", await RunAsync(client, "EXEC; EXISTS @ready"));
+    }
+
+    [Fact]
+    public async Task Transactions_that_wait_together_keep_their_replies_and_publish_in_order_after_their_writes()
+    {
+        const int Count = 100;
+        using RespClient client = await nodes.Strict.ConnectAsync(), subscriber = await nodes.Strict.ConnectAsync();
+        using var reader = await nodes.Strict.ConnectAsync();
+        await subscriber.RunAsync($"SUBSCRIBE {_key}news");
+        var numbers = Enumerable.Range(1, Count).ToList();
+
+        await client.SendAsync(Encode(string.Join(
+            "; ", numbers.Select(static i => $"SELECT 0; MULTI; INCR @count; PUBLISH @news n{i}; SET @own{i} 1; EXEC"))));
+
+        foreach (var i in numbers)
+        {
+            Assert.EndsWith($"n{i}\r\n", await subscriber.ReadAsync());
+            Assert.Equal(":1", await RunAsync(reader, $"EXISTS @own{i}"));
+            for (var before = 0; before < 5; before++) Assert.StartsWith("+", await client.ReadAsync());
+            Assert.Equal($"*3\r\n:{i}\r\n:1\r\n+OK\r\n", await client.ReadAsync());
+        }
+    }
+
     [Fact]
     public async Task Commands_that_wait_together_on_one_key_run_once_before_a_limit_and_not_behind_it()
     {
