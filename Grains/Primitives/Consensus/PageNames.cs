@@ -39,4 +39,7 @@ internal static class PageNames
     /// <summary>Null for any other value, and for a head that cannot be read.</summary>
     public static PagedHead? HeadOf(ValueContent? content) =>
         IsHead(content) ? PagedHead.Find(ImmutableCollectionsMarshal.AsArray(content!.Value)!, content.ContentType) : null;
+
+    /// <summary>For a record of a link or a backup, which has one version.</summary>
+    public static PagedHead? HeadIn(VersionSet set) => set.Siblings is [var only] ? HeadOf(only.Content) : null;
 }

@@ -89,7 +89,7 @@ internal sealed record LinkBatch(int Format, BatchKind Kind, string LinkId, stri
     /// <summary>A target that knows no large collections would take their heads and pages for values.</summary>
     public LinkBatch With(List<KeyVersions> records) => this with
     {
-        Format = records.Exists(static each => PartitionNames.IsPage(each.Key.Key) || LinkPages.HeadOf(each) is not null)
+        Format = records.Exists(static each => PartitionNames.IsPage(each.Key.Key) || PageNames.HeadIn(each.Set) is not null)
             ? FormatWithPartitions
             : Format,
         Records = records,

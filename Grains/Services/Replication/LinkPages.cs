@@ -22,8 +22,6 @@ internal sealed class LinkPages(CollectionPages pages, ILogger<ReplicatorGrain> 
     private readonly Dictionary<(string Link, ObjectKey Key), HashSet<PageId>> _sent = [];
     private long _remembered;
 
-    public static PagedHead? HeadOf(KeyVersions record) => record.Set.Siblings is [var only] ? PageNames.HeadOf(only.Content) : null;
-
     /// <summary>
     /// Leaves a head out whose pages were swept meanwhile. Its key has changed, so the feed brings it again, and fewer pages are new then.
     /// </summary>
@@ -40,7 +38,7 @@ internal sealed class LinkPages(CollectionPages pages, ILogger<ReplicatorGrain> 
         foreach (var record in records)
         {
             if (_sent.Remove((link, record.Key), out var known)) _remembered -= known.Count;
-            if (HeadOf(record) is not { } head)
+            if (PageNames.HeadIn(record.Set) is not { } head)
             {
                 ready.Add(record);
                 continue;
