@@ -179,7 +179,7 @@ internal sealed class BucketComparison(RestoreSelection selection, BucketPropert
     /// <summary>The head of a large collection follows its pages. The cluster refuses it if the backup lacks one.</summary>
     private IEnumerable<KeyVersions> WithPages(KeyVersions record)
     {
-        var head = record.Set.Siblings is [var only] ? PageNames.HeadOf(only.Content) : null;
+        var head = PageNames.HeadIn(record.Set);
         var (open, seen) = (new Stack<PageId>(head?.Roots.Select(static root => root.Id) ?? []), new HashSet<PageId>());
         while (open.TryPop(out var id))
         {

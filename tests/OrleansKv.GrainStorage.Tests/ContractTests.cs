@@ -219,7 +219,7 @@ public sealed class ContractTests(StorageCluster cluster) : IClassFixture<Storag
     public async Task The_caller_of_a_grain_on_a_node_learns_that_only_the_nodes_limit_is_too_low()
     {
         var refusal = await Assert.ThrowsAsync<OrleansException>(() => cluster.Kv.Grains.GetGrain<ICounterGrain>("big").GrowAsync(1 << 20));
-        Assert.Contains("is the limit. Raise Kv:Coordination:MaxValueBytes", refusal.ToString(), StringComparison.Ordinal);
+        Assert.Matches("is the limit. .* raise Kv:Coordination:MaxValueBytes on every node", refusal.ToString());
     }
 
     private IGrainStorage Storage(string way)

@@ -93,7 +93,8 @@ public sealed class ClusterTests
 
         // These keys lie in many key ranges, so node-1 calls far more grains than its cache holds.
         var (client, keys) = (cluster.ClientOf("node-1"), Enumerable.Range(0, 50).Select(static i => $"{i}").ToList());
-        await Task.WhenAll(keys.Select(key => client.PutAsync("b", key, "v"u8.ToArray(), new KvPutOptions { W = All })));
+        foreach (var key in keys)
+            await client.PutAsync("b", key, "v"u8.ToArray(), new KvPutOptions { W = All });
         foreach (var key in keys)
             Assert.True((await client.GetAsync("b", key, new KvGetOptions { R = All })).IsFound);
 

@@ -83,7 +83,7 @@ public sealed class ReplaceTests(RestoreCluster cluster) : IClassFixture<Restore
 
         async Task<string[]> VersionsAsync() =>
         [
-            .. (await Up.SucceedAsync("GET twins/keys?values=page")).Json["entries"]!.AsArray()
+            .. (await Up.ListAsync("twins/keys?values=page", "entries"))
                 .Where(static key => (string?)key!["key"] != "brief")
                 .SelectMany(static key => key!["versions"]!.AsArray())
                 .Select(static each => $"{each!["value"]} {each["contentType"]} {each["expires"]}")

@@ -187,8 +187,7 @@ public sealed class ContractTests(ContractTests.Nodes nodes) : IClassFixture<Con
     /// <summary>Also increments the number.</summary>
     private static async Task AssertFilledAsync(UpApplication up, string bucket)
     {
-        var list = await up.SucceedAsync($"GET {bucket}/keys");
-        Assert.Equal(["lease", "number"], list.Json["keys"]!.AsArray().GetValues<string>().Order());
+        Assert.Equal(["lease", "number"], (await up.ListAsync($"{bucket}/keys")).Select(static key => (string?)key).Order());
         Assert.DoesNotContain("$", (await up.SucceedAsync("GET /v1/buckets")).Body);
         Assert.True((await up.SucceedAsync($"GET {bucket}/keys/lease")).Headers.Contains("X-Kv-Expires"));
         Assert.Equal("2", (await up.SucceedAsync($"POST {bucket}/keys/number", Increment)).Body);

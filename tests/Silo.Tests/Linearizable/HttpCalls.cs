@@ -31,6 +31,19 @@ internal static class HttpCalls
         return answer;
     }
 
+    /// <summary>The items of all pages of a listing. A slow node ends a page early, however few it has.</summary>
+    public static async Task<List<JsonNode>> ListAsync(this UpApplication up, string path, string items = "keys")
+    {
+        var (all, first) = (new List<JsonNode>(), $"GET {path}");
+        for (var line = first; ;)
+        {
+            var page = (await up.SucceedAsync(line)).Json;
+            all.AddRange(page[items]!.AsArray()!);
+            if ((string?)page["next"] is not { } next) return all;
+            line = $"{first}{(path.Contains('?') ? '&' : '?')}after={Uri.EscapeDataString(next)}";
+        }
+    }
+
     public static UpSettings WithKeyRanges(this UpSettings settings, int count) =>
         settings with { Configure = options => options with { Ring = options.Ring with { KeyRanges = count } } };
 

@@ -19,7 +19,7 @@ internal static class PartitionCalls
         (long)(await up.SucceedAsync($"POST {path}", value, headers)).Json["number"]!;
 
     /// <summary>The keys of one page.</summary>
-    public static async Task<string[]> KeysAsync(this UpApplication up, string bucket, string query = "") =>
+    public static async Task<string[]> KeysAsync(this UpApplication up, string bucket, string query) =>
         [.. (await up.SucceedAsync($"GET {bucket}/keys?{query}")).Json["keys"]!.AsArray().GetValues<string>()];
 
     public static Task AwaitAllUpAsync(this UpApplication up) => Eventually.TrueAsync(

@@ -139,7 +139,8 @@ public sealed class PartitionCopyTests(RestoreCluster cluster) : IClassFixture<R
     private async Task AssertChangedAsync(UpApplication up)
     {
         Assert.Equal(Entries("p", Enumerable.Range(150, 150)), await up.KeysAsync(_log, "prefix=p/"));
-        Assert.Equal(Entries("p", Enumerable.Range(150, 150)), (await up.KeysAsync(_log)).Order(StringComparer.Ordinal));
+        var all = (await up.ListAsync($"{_log}/keys")).Select(static key => (string?)key);
+        Assert.Equal(Entries("p", Enumerable.Range(150, 150)), all.Order(StringComparer.Ordinal));
         Assert.Equal(["p/d", "p/c", "p/b"], await up.KeysAsync(_plain, "prefix=p/&reverse=true"));
     }
 }

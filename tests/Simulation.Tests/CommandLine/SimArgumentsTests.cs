@@ -80,7 +80,7 @@ public sealed class SimArgumentsTests
 
     [Fact]
     public void An_unknown_planted_bug_is_answered_with_the_list() =>
-        Assert.Contains("There are: no-epoch-after-wiped-disk, ", ErrorOf("--planted", "earthquake"), StringComparison.Ordinal);
+        Assert.Matches("There are: ([a-z-]+, )*no-epoch-after-wiped-disk, ", ErrorOf("--planted", "earthquake"));
 
     [Theory]
     [InlineData("--runs", 1, SimArguments.MaxRuns)]
