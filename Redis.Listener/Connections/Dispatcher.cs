@@ -26,8 +26,8 @@ internal sealed class Dispatcher(
         var parsed = spec is null ? null : new ParsedCommand(spec, command, session.Transaction.Database);
         session.Command = session.Parser.IsTrusted && command.Length > 0 ? command : null;
         if (spec is null || !CommandGroups.IsPublish(spec)) await session.PublishAsync();
-        // The queues keep the order of commands on keys, and of transactions. What only prepares those need not wait.
-        var onlyPrepares = spec?.Name is "multi" or "select" || session.Transaction.IsOpen;
+        // The queues keep the order of commands on keys, and of transactions. Others run here.
+        var onlyPrepares = OnlyPrepares(session, spec, command);
         if (options.StrictOrder && !onlyPrepares && spec is { Kind: CommandKind.Server, IsScript: false }) await session.Keys.WhenIdle();
         Reply? reply = null;
         try
@@ -58,6 +58,15 @@ internal sealed class Dispatcher(
         session.Command = null;
         if (session.Muted is > 0 and < long.MaxValue) session.Muted--;
     }
+
+    /// <summary>Whether it changes nothing that earlier commands could notice. Some clients repeat SELECT after each transaction.</summary>
+    private static bool OnlyPrepares(Session session, CommandSpec? spec, byte[][] command) => spec?.Name switch
+    {
+        "reset" or "quit" => false,
+        "multi" => true,
+        "select" when Operands.TryInteger(command[1], out var index) && index == session.Database => true,
+        _ => session.Transaction.IsOpen,
+    };
 
     /// <summary>Returns the reply, or null if that is sent in another way.</summary>
     private async ValueTask<Reply?> StartAsync(Session session, ParsedCommand parsed)

@@ -75,9 +75,12 @@ internal sealed class PipelineOrder(bool isStrict)
     {
         if (_held == 0 || first.Place.Previous is not null || !WaitsForAll(first)) return null;
         var (chain, keys) = (new List<QueuedWork>(), new HashSet<ScriptKey>());
-        var (rounds, length, run, commands, writes) = (0, 0, 0L, 0, false);
+        var (rounds, length, run, commands, writes, publishes) = (0, 0, 0L, 0, false, false);
         for (var place = first.Place; place?.Value is { IsTaken: false, MayJoin: true } work; place = place.Next)
         {
+            // The store sends the messages of scripts, which would overtake those of an earlier MULTI.
+            if (publishes && work.Batch.FirstScript is not null) break;
+            publishes |= work.MessageBytes > 0;
             keys.UnionWith(work.Keys);
             if (keys.Count > MaxChain || work.Batch.IsResp3 != first.Batch.IsResp3
                 || (commands += work.Batch.Commands.Length) > MaxChain || (maxBytes -= work.Bytes) < 0) break;

@@ -10,6 +10,9 @@ internal sealed class QueuedWork(KeyBatch batch, Func<CommandResult, Task> done)
     /// <summary>About the memory of a key's queue.</summary>
     private const int PlaceBytes = 192;
 
+    private readonly long _batchBytes =
+        batch.Commands.Sum(static each => RequestParser.SizeOf(each.Words)) + (PlaceBytes * batch.Keys.Length);
+
     private readonly bool _mayUnlock =
         Array.Exists(batch.Commands, static each => each.Script is not null || each.Needs.HasFlag(CommandNeeds.Delete));
 
@@ -30,7 +33,10 @@ internal sealed class QueuedWork(KeyBatch batch, Func<CommandResult, Task> done)
 
     public bool Writes { get; } = !batch.OnlyReads;
 
-    public long Bytes { get; } = batch.Commands.Sum(static each => RequestParser.SizeOf(each.Words)) + (PlaceBytes * batch.Keys.Length);
+    /// <summary>The size of the PUBLISH commands of a MULTI, which run after its batch.</summary>
+    public long MessageBytes { get; init; }
+
+    public long Bytes => _batchBytes + MessageBytes;
 
     public long ArrivedAt { get; set; }
 

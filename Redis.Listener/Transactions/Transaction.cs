@@ -128,7 +128,10 @@ internal sealed class Transaction(Session session, RedisOptions options)
         else if (isInOrder || onKeys.Count == queued.Count)
         {
             var later = session.ReplyLater();
-            session.Keys.Add(new(batch, async result => later.Send(await FinishAsync(queued, result, server, eval))));
+            session.Keys.Add(new(batch, async result => later.Send(await FinishAsync(queued, result, server, eval)))
+            {
+                MessageBytes = queued.Where(static step => step.IsPublish).Sum(static step => RequestParser.SizeOf(step.Command.Words)),
+            });
             return null;
         }
 

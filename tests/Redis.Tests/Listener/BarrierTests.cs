@@ -199,6 +199,21 @@ public sealed class BarrierTests(BarrierTests.Nodes nodes) : IClassFixture<Barri
     }
 
     [Fact]
+    public async Task The_message_of_a_script_does_not_overtake_that_of_an_earlier_transaction()
+    {
+        const string Script = "EVAL redis.call('set',KEYS[1],1)redis.call('publish',ARGV[1],'script') 1 @b @news";
+        using RespClient client = await nodes.Strict.ConnectAsync(), subscriber = await nodes.Strict.ConnectAsync();
+        // The second time, the node knows the script's keys.
+        await RunAsync(client, Script);
+        await subscriber.RunAsync($"SUBSCRIBE {_key}news");
+
+        await RunAsync(client, $"MULTI; SET @a 1; PUBLISH @news transaction; EXEC; {Script}; SET @c 1; SET @d 1");
+
+        Assert.EndsWith("transaction\r\n", await subscriber.ReadAsync());
+        Assert.EndsWith("script\r\n", await subscriber.ReadAsync());
+    }
+
+    [Fact]
     public async Task Commands_that_wait_together_on_one_key_run_once_before_a_limit_and_not_behind_it()
     {
         using var client = await nodes.Strict.ConnectAsync();
