@@ -107,10 +107,10 @@ alone=(Cluster Kubernetes)
 # so there are few. The longest jobs come first.
 repair=(.Handoff. .AntiEntropy. .Reaping. .Listing.) faults=(.Drill. .Up. .Page. Tour) storage=(.Storage.Log. .Versioning.)
 clusters=(
-  "Silo:$(any_of "${faults[@]}")"
-  "Grains:$(any_of "${repair[@]}")"
-  "Grains:$(none_of "${repair[@]}" "${storage[@]}")"
   "Silo:$(none_of "${faults[@]}")"
+  "Grains:$(none_of "${repair[@]}" "${storage[@]}")"
+  "Grains:$(any_of "${repair[@]}")"
+  "Silo:$(any_of "${faults[@]}")"
   "Grains:($(any_of "${storage[@]}"))&$(none_of "${repair[@]}")"
 )
 for project in tests/*.Tests; do
@@ -127,7 +127,8 @@ computing=(
 KV_TEST_SUITE=${1:-core}
 case "$KV_TEST_SUITE" in
   core) KV_TEST_FILTER='Part!=slow' at_once=2 alone=() clusters=(Grains Client.Api) computing=(Simulation) ;;
-  rest|quick) KV_TEST_FILTER='Part!=slow' at_once=3 ;;
+  # With more jobs than cores, nodes miss their time-outs on a slow machine.
+  rest|quick) KV_TEST_FILTER='Part!=slow' at_once=2 ;;
   # The drill in Silo must not run beside the compiler, which Tool starts.
   real) KV_TEST_FILTER='Part=real' at_once=1 alone=(Cluster Tool Silo) clusters=() computing=() ;;
   # Slow tests put their clusters under load.
