@@ -156,6 +156,7 @@ public sealed class ContractTests(StorageCluster cluster) : IClassFixture<Storag
     }
 
     [Theory]
+    [Trait("Part", "slow")]
     [MemberData(nameof(Ways))]
     public async Task Many_grains_write_and_read_at_once(string way)
     {

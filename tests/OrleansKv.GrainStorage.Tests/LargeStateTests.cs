@@ -45,6 +45,7 @@ public sealed class LargeStateTests(TableCluster store) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task A_write_that_breaks_off_at_any_request_leaves_one_whole_state_and_the_next_one_cleans_up()
     {
         var state = await ReadAsync();
@@ -100,6 +101,7 @@ public sealed class LargeStateTests(TableCluster store) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task A_missing_part_is_an_error_and_a_state_past_the_limit_changes_nothing()
     {
         var state = await ReadAsync();

@@ -10,6 +10,7 @@ namespace OrleansKv.Testing;
 public sealed class ClusterTests
 {
     [Fact]
+    [Trait("Part", "slow")]
     public async Task Several_clusters_run_at_once_and_know_nothing_of_each_other()
     {
         await using var one = await KvTestCluster.StartAsync();

@@ -31,6 +31,7 @@ public sealed class QuorumHealthTests : IDisposable
     }
 
     [Theory]
+    [Trait("Part", "slow")]
     [InlineData(Consistency.Eventual, "ready", "writable")]
     [InlineData(Consistency.Strong, "ready")]
     public async Task A_node_that_refills_does_not_make_up_for_a_dead_one(Consistency consistency, params string[] passing)

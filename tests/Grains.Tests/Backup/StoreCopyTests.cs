@@ -32,6 +32,7 @@ public sealed class StoreCopyTests : IDisposable
     }
 
     [SharedMemoryFact]
+    [Trait("Part", "slow")]
     public async Task It_is_so_too_where_files_cannot_be_linked_but_have_to_be_copied()
     {
         var elsewhere = Directory.CreateDirectory(Path.Combine(SharedMemoryFactAttribute.Path, Path.GetRandomFileName()));

@@ -34,6 +34,7 @@ public sealed class CatalogClusterTests
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task A_change_among_ten_thousand_buckets_sends_only_itself()
     {
         var bytes = 0;

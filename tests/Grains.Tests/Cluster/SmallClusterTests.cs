@@ -37,6 +37,7 @@ public sealed class SmallClusterTests
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task Buckets_with_one_copy_get_three_when_their_n_is_raised()
     {
         await using var kv = await KvTestCluster.StartAsync(3, static options => options with { Ring = KvTestCluster.SmallRing });

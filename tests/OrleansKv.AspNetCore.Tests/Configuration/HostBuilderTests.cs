@@ -42,6 +42,7 @@ public sealed class HostBuilderTests
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task A_cache_with_one_endpoint_outlives_the_node_of_that_endpoint()
     {
         await using var cluster = await KvTestCluster.StartAsync(new KvTestClusterOptions { Http = true });

@@ -11,6 +11,7 @@ namespace OrleansKv.Silo.Backup;
 public sealed partial class UndoPageTests
 {
     [Fact]
+    [Trait("Part", "slow")]
     public async Task The_commands_of_the_page_take_the_bucket_back()
     {
         using var directory = new DataDirectory();

@@ -7,6 +7,7 @@ namespace OrleansKv.Silo.Data;
 public sealed class TrafficCommandTests
 {
     [Fact]
+    [Trait("Part", "slow")]
     public async Task An_operator_finds_a_client_limits_it_and_sees_who_did_what_after_a_restart()
     {
         using var data = new DataDirectory();

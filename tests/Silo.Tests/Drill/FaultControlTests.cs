@@ -64,6 +64,7 @@ public sealed class FaultControlTests(FaultControlTests.RunningCluster running) 
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task A_node_whose_process_dies_is_started_again()
     {
         var before = await AddressAsync();

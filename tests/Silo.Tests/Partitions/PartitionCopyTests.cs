@@ -47,6 +47,7 @@ public sealed class PartitionCopyTests(RestoreCluster cluster) : IClassFixture<R
 
     /// <summary>The sweep of so many keys outlasts the command that follows the trim.</summary>
     [Fact]
+    [Trait("Part", "slow")]
     public async Task A_restore_that_replaces_goes_by_the_trims_of_both_sides_before_they_are_swept()
     {
         const int Keys = 8_000;

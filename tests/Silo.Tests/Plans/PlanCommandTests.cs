@@ -58,6 +58,7 @@ public sealed class PlanCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task A_resize_takes_running_nodes_in_and_lets_the_last_ones_leave()
     {
         using var http = new HttpClient { BaseAddress = new Uri(_up.Url) };

@@ -82,6 +82,7 @@ public sealed class ClusterTlsTests : IDisposable
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task The_status_names_an_expired_certificate_also_of_a_node_that_is_gone()
     {
         _certificates.Run("--nodes", "node-2");

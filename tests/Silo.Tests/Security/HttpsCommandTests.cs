@@ -43,6 +43,7 @@ public sealed class HttpsCommandTests : IDisposable
 
     /// <summary>In a home directory of its own: the certificate is one of the user's.</summary>
     [Fact]
+    [Trait("Part", "slow")]
     public async Task The_development_certificate_is_made_where_it_is_missing_and_how_to_trust_it_is_said()
     {
         var home = _certificates.PathOf("");

@@ -18,6 +18,7 @@ public sealed class ProxyTests : IAsyncLifetime
     public async Task DisposeAsync() => await _proxy.DisposeAsync();
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task Commands_ignore_the_proxy_of_the_environment_and_use_KV_PROXY()
     {
         await using var region = await Region.StartAsync(hasKeys: true);

@@ -26,6 +26,7 @@ public sealed class SeedClusteringTests : IAsyncLifetime
     public async Task DisposeAsync() => await _nodes.DisposeAsync();
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task Nodes_find_each_other_through_a_seed_that_starts_last_and_later_without_it()
     {
         await _nodes.StartAsync(1, "b", _nodes.SeedAt(0));

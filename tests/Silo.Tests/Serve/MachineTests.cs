@@ -13,6 +13,7 @@ public sealed class MachineTests : IDisposable
     public void Dispose() => _data.Dispose();
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task With_1024_open_files_and_900_idle_connections_on_each_port_a_node_takes_writes_and_warns()
     {
         var (redis, idle) = (TestPorts.Free(1), new List<RespClient>());

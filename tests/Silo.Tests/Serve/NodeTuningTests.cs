@@ -9,6 +9,7 @@ public sealed class NodeTuningTests
     private const string Trace = "00-0123456789abcdef0123456789abcdef-0123456789abcdef-01";
 
     [Theory]
+    [Trait("Part", "slow")]
     [InlineData(true, "3")]
     [InlineData(false, "0")]
     public async Task A_node_is_scheduled_as_it_is_told_and_names_the_trace_of_a_client_without_making_a_span(bool isBatch, string policy)

@@ -25,6 +25,7 @@ public sealed class NodeStateTests : IDisposable
     }
 
     [Theory]
+    [Trait("Part", "slow")]
     [MemberData(nameof(ReleasedDataTests.Releases), MemberType = typeof(ReleasedDataTests))]
     public async Task The_history_that_an_earlier_release_has_kept_goes_on(string release)
     {

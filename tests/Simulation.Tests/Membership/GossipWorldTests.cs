@@ -89,6 +89,7 @@ public sealed class GossipWorldTests
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public void Hours_without_a_fault_and_with_1_percent_loss_have_nobody_down()
     {
         // 100 node-hours here; the page about membership has the result of 10,000.

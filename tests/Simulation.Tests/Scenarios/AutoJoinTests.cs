@@ -86,6 +86,7 @@ public sealed class AutoJoinTests
     });
 
     [Theory]
+    [Trait("Part", "slow")]
     [InlineData(false)]
     [InlineData(true)]
     public Task Nodes_that_have_left_stay_out_and_join_again_at_their_next_start(bool areWiped) => RunAsync(kv =>
@@ -151,6 +152,7 @@ public sealed class AutoJoinTests
     });
 
     [Fact]
+    [Trait("Part", "slow")]
     public Task A_founder_that_has_left_joins_again_with_an_empty_disk() => RunAsync(kv =>
     {
         Start(kv, 3);

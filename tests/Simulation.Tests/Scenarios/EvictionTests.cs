@@ -18,6 +18,7 @@ public sealed class EvictionTests
     public static TheoryData<string> Kinds => ["siblings", "lww", "linearizable"];
 
     [Theory]
+    [Trait("Part", "slow")]
     [MemberData(nameof(Kinds))]
     public Task The_keys_that_expire_soonest_go_and_their_space_returns_in_minutes(string kind) => Scenario.RunAsync(5, kv =>
     {
@@ -37,6 +38,7 @@ public sealed class EvictionTests
     });
 
     [Theory]
+    [Trait("Part", "slow")]
     [MemberData(nameof(Kinds))]
     public Task A_node_that_was_dead_brings_no_evicted_value_back(string kind) => Scenario.RunAsync(3, kv =>
     {

@@ -11,19 +11,25 @@ namespace OrleansKv.Storage.Log;
 /// </summary>
 public sealed class FaultSequenceTests
 {
-    private const int Seeds = 500;
     private const int Steps = 160;
     private const int Keys = 8;
 
     private enum Space { Enough, NoNewFiles, NoWrites, NoWritesToOldFiles }
 
     [Theory]
+    [Trait("Part", "slow")]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task No_sequence_of_faults_damages_the_log_or_loses_a_durable_value(bool isRelaxed)
+    public Task None_of_500_sequences_damages_the_log_or_loses_a_durable_value(bool isRelaxed) =>
+        No_sequence_of_faults_damages_the_log_or_loses_a_durable_value(isRelaxed, 500);
+
+    [Theory]
+    [InlineData(false, 100)]
+    [InlineData(true, 100)]
+    public async Task No_sequence_of_faults_damages_the_log_or_loses_a_durable_value(bool isRelaxed, int seeds)
     {
         var starts = new List<(LogStoreRecovery Found, Space Space)>();
-        for (var seed = 0; seed < Seeds; seed++)
+        for (var seed = 0; seed < seeds; seed++)
         {
             var sequence = new Sequence(seed, isRelaxed, starts);
             for (var step = 1; step <= Steps; step++) await sequence.StepAsync(step);

@@ -21,6 +21,7 @@ public sealed class LargeStoreTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task All_of_it_is_readable_in_little_more_memory_than_the_cache_may_have()
     {
         var before = UsedBytes();
