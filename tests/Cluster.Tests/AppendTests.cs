@@ -19,7 +19,7 @@ public sealed class AppendTests : IAsyncLifetime
     public Task DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
-    [Trait("Part", "slow"), Trait("Part", "real")]
+    [Trait("Part", "slow")]
     public async Task Acknowledged_appends_appear_once_and_in_order_after_each_node_and_then_all_were_killed()
     {
         await _cluster.AwaitWholeAsync();

@@ -172,10 +172,12 @@ public partial class ProcessCluster : IAsyncLifetime
     /// <summary>The directory of the solution.</summary>
     public static string Root => RepositoryFiles.Root;
 
-    /// <summary>A program of an earlier release, or the one beside the tests, among the outputs of the same configuration.</summary>
+    /// <summary>A program of an earlier release, the published one, or else the one among the outputs of the same configuration.</summary>
     internal static string Program(string project, string name, string? released = null)
     {
         if (released is not null) return Path.Combine(released, project, "release", $"{name}.dll");
+        if (project is "Tool" or "Silo" or "Client.Api" && Environment.GetEnvironmentVariable("KV_TEST_PROGRAMS") is { } published)
+            return Path.Combine(published, $"{name}.dll");
         var own = new DirectoryInfo(AppContext.BaseDirectory);
         return Path.Combine(own.Parent!.Parent!.FullName, project, own.Name, $"{name}.dll");
     }
