@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Cluster.Network;
@@ -8,16 +9,29 @@ public sealed class PartitionTests(ITestOutputHelper output) : NetworkTest(outpu
     [NetworkFact]
     [Trait("Part", "slow")]
     [Trait("Part", "real")]
-    public Task A_node_that_restarts_on_the_small_side_of_a_short_split_takes_writes()
+    public async Task A_node_that_restarts_on_the_small_side_of_a_short_split_takes_writes()
     {
         // The last replicas would wait up to a minute for their exchange. The long split runs with the default.
         Settings = ["--Kv:AntiEntropy:Interval=00:00:10"];
-        return RestartInSplitAsync(before: 1, after: 22);
+        await RestartInSplitAsync(before: 1);
+        // A slow machine may compute for longer than the grace before the node listens. Only its waits count here.
+        var (small, watch) = (Nodes[3..], Stopwatch.StartNew());
+        foreach (var node in small) node.Writer.CountAfter(TimeSpan.FromHours(1));
+        var idle = await IdleWatch.MeasureAsync(() => Task.WhenAll(small.Select(AwaitServingAsync)), () => Nodes[4].ProcessId);
+        Say($"Both nodes take writes after {watch.Elapsed.TotalSeconds:0.0} s. The new process was idle for {idle.TotalSeconds:0.0} s.");
+        Assert.InRange(idle, TimeSpan.Zero, Writer.Grace / 2);
+        var grace = Math.Max(2, (int)(Writer.Grace - watch.Elapsed).TotalSeconds);
+        foreach (var node in small) node.Writer.CountAfter(TimeSpan.FromSeconds(grace));
+        await EndSplitAsync(after: grace + 7);
     }
 
     [NetworkFact]
     [Trait("Part", "slow")]
-    public Task A_node_that_restarts_on_the_small_side_of_a_long_split_takes_writes() => RestartInSplitAsync(before: 25, after: 45);
+    public async Task A_node_that_restarts_on_the_small_side_of_a_long_split_takes_writes()
+    {
+        await RestartInSplitAsync(before: 25);
+        await EndSplitAsync(after: 45);
+    }
 
     [NetworkFact]
     [Trait("Part", "slow")]
@@ -103,7 +117,7 @@ public sealed class PartitionTests(ITestOutputHelper output) : NetworkTest(outpu
         await HealAndCheckAsync();
     }
 
-    private async Task RestartInSplitAsync(int before, int after)
+    private async Task RestartInSplitAsync(int before)
     {
         await StartAsync();
         Begin(() => Router.Cut(Nodes[..3], Nodes[3..]));
@@ -111,6 +125,10 @@ public sealed class PartitionTests(ITestOutputHelper output) : NetworkTest(outpu
         // Its neighbour reaches fewer than W nodes until it is back.
         Nodes[3].Writer.CountAfter(Writer.Grace);
         Nodes[4].Restart();
+    }
+
+    private async Task EndSplitAsync(int after)
+    {
         await PassAsync(after);
         // The split is real: two nodes cannot make three copies.
         Assert.NotNull(await Nodes[3].PutAsync("probes", "split", "", "w=all"));

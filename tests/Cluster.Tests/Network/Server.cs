@@ -50,6 +50,8 @@ internal sealed class Server : IOnMachine, IDisposable
     /// <summary>Null unless the process has ended by itself.</summary>
     public int? ExitCode => _process is { HasExited: true } ? _process.ExitCode : null;
 
+    public int ProcessId => _process!.Id;
+
     public string Store => Path.Combine(_directory, Name);
 
     private string LogPath => Path.Combine(_directory, $"{Name}.log");
