@@ -55,6 +55,9 @@ internal sealed partial class Register
         // A read-only copy keeps the revision and the time by which it compares its head with the source's.
         if (part.IsInCopy)
             (_content, Changes) = (HeadToWrite, Changes + 1);
+        // No client has written, so the time stays. Otherwise the head would outlive a drop that the proposer has yet to learn of.
+        else if (operation.Action is RegisterAction.Release or RegisterAction.EndTrim)
+            Set(HeadToWrite, revision, _written.UnixMilliseconds);
         else
             Set(HeadToWrite, revision, now);
         _head = after with { Last = Math.Max(after.Last, last) };

@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Primitives.Consensus;
 using OrleansKv.Primitives.Versioning;
 
@@ -58,5 +59,27 @@ public sealed class PartitionHeadTests
         var head = PartitionHead.Empty;
         for (var number = 1; number <= 1_000; number++) head = head.Trim(new("p", PartitionNames.EntryOf("p/", number)), number, 0)!;
         Assert.Equal(2, head.Trims.Length);
+    }
+
+    [Theory]
+    [InlineData(nameof(RegisterAction.Release), 0)]
+    [InlineData(nameof(RegisterAction.EndTrim), 0)]
+    [InlineData(nameof(RegisterAction.Append), 2)]
+    public void Only_a_write_of_a_client_keeps_a_head_from_a_drop_that_the_proposer_has_yet_to_learn_of(string action, long last)
+    {
+        const long before = 1_000, drop = 2_000, after = 3_000, trim = 2;
+        var part = new PartitionPart("/") { Keys = new("p", "p/0") };
+        var append = new RegisterOperation(RegisterAction.Append) { Partition = part with { Values = [ValueChecksum.Create([1], null)] } };
+        var first = new Register(null, floor: 0) { HeadContext = new("p/", 0, StoredUpTo: 0, 0, static _ => 0) };
+        first.Apply(append, null, revision: 1, before);
+        first.Apply(new(RegisterAction.Trim) { Partition = part }, null, trim, before);
+
+        var second = new Register(first.Propose(trim), floor: 0) { HeadContext = first.HeadContext with { StoredUpTo = 1 } };
+        var late = action == nameof(RegisterAction.Append) ? append : new(Enum.Parse<RegisterAction>(action)) { Partition = part };
+        second.Apply(late with { Amount = trim }, null, revision: 3, after);
+        var third = new Register(second.Propose(3), floor: 0, cutoff: drop);
+        third.Expire(DateTimeOffset.FromUnixTimeMilliseconds(after));
+
+        Assert.Equal((1, last), (second.Changes, third.Head.Last));
     }
 }
