@@ -177,7 +177,8 @@ public sealed class TripTests : ApiTest
         var (downloads, value) = (host.Services.GetRequiredService<FrontDoorAdmission>().Downloads, new string('v', size));
         (await host.Client.PutAsync(Object("large"), new StringContent(value))).EnsureSuccessStatusCode();
         using var unread = await SentTrip.SendAsync(host.Client, Enumerable.Repeat($"GET {Keys}large", 10).Append(Write));
-        Assert.InRange(downloads.Bytes, 2 * size, (3 * size) + 4_096 + (2 * ResponseBody.PieceBytes));
+        // Once its own send waits, the trip counts too: the buffer that it sends, the next one, and its request.
+        Assert.InRange(downloads.Bytes, 2 * size, (3 * size) + 4_096 + (4 * ResponseBody.PieceBytes) + TripFormat.MaxBytes);
 
         await Eventually.TrueAsync(
             async () =>
