@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the tests that `./kv test` has built, several processes at once, and ends with one line for all.
-# Usage: run.sh [core|rest|quick|real|slow|in-turn|FILTER]. KV_TEST_JOBS is the number of test processes that run clusters at the same time.
+# Usage: run.sh [core|rest|long|quick|real|slow|in-turn|FILTER]. KV_TEST_JOBS is how many test processes run clusters at the same time.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -29,7 +29,7 @@ assembly_of() { echo "artifacts/bin/$1.Tests/release/OrleansKv.${1#OrleansKv.}.T
 run_job() {
   local project=${1%%:*} chosen=$KV_TEST_FILTER words log
   [[ "$1" != *:* ]] || chosen="${chosen:+($chosen)&}(${1#*:})"
-  # One list of words makes both filters, so each quick test is in exactly one of the two suites.
+  # One list of words makes both filters, so no test is in both suites, or left between them.
   read -ra words <<<"$(core_words "$project")"
   case "$KV_TEST_SUITE" in
     core) chosen+="&($(any_of "${words[@]}"))" ;;
@@ -126,9 +126,11 @@ computing=(
 
 KV_TEST_SUITE=${1:-core}
 case "$KV_TEST_SUITE" in
-  core) KV_TEST_FILTER='Part!=slow' at_once=2 alone=() clusters=(Grains Client.Api) computing=(Simulation) ;;
+  core) KV_TEST_FILTER='Part!=slow&Part!=long' at_once=2 alone=() clusters=(Grains Client.Api) computing=(Simulation) ;;
   # With more jobs than cores, nodes miss their time-outs on a slow machine.
-  rest|quick) KV_TEST_FILTER='Part!=slow' at_once=2 ;;
+  rest) KV_TEST_FILTER='Part!=slow&Part!=long' at_once=2 ;;
+  long) KV_TEST_FILTER='Part!=slow&Part=long' at_once=2 ;;
+  quick) KV_TEST_FILTER='Part!=slow' at_once=2 ;;
   # The drill in Silo must not run beside the compiler, which Tool starts.
   real) KV_TEST_FILTER='Part=real' at_once=1 alone=(Cluster Tool Silo) clusters=() computing=() ;;
   # Slow tests put their clusters under load.

@@ -41,7 +41,9 @@ jobs:
       - name: Let the container's user read the history
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Test
-        run: .ci/run
+        run: |
+          .ci/run
+          ./kv test long
       - name: Pack
         run: |
           KV_PRECOMPILE="linux-x64 osx-arm64 win-x64" ./kv pack

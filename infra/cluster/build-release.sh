@@ -10,7 +10,7 @@ if [ ! -f "$sources/is-built" ]; then
   git archive "$1" | tar -x -C "$sources"
   # Earlier releases insist on .NET 10.
   cp global.json "$sources"
-  export RollForward=Major
+  export RollForward=Major RunAnalyzers=false
   for project in Client.Api Silo; do
     # Into a file: the compiler's server outlives the build, and would hold the caller's pipes open.
     (cd "$sources" && timeout 600 dotnet build "$project" -c Release --nologo -v quiet) </dev/null >"$sources/build.log" 2>&1 \

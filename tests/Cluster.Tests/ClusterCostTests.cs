@@ -26,6 +26,7 @@ public sealed partial class ClusterCostTests(ProcessCluster cluster)
     private const double RoutedMost = 3.4;
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_put_costs_a_call_to_each_home_replica_elsewhere_and_a_get_to_as_few_as_must_answer_and_no_look_up()
     {
         await cluster.AwaitWholeAsync();

@@ -12,6 +12,7 @@ public sealed class NoticeTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task The_published_tool_credits_every_library_that_it_contains()
     {
         await Dotnet("publish", "Tool/Tool.csproj", "-c", "Release", "--no-build", "-o", _directory.FullName).SucceedAsync();

@@ -13,9 +13,9 @@ public sealed partial class TestSuiteTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
-    public async Task Core_and_rest_together_run_each_quick_test_once_and_no_slow_one()
+    public async Task Core_rest_and_long_together_run_each_quick_test_once_and_no_slow_one()
     {
-        Job[] jobs = [.. await JobsAsync("core"), .. await JobsAsync("rest")];
+        Job[] jobs = [.. await JobsAsync("core"), .. await JobsAsync("rest"), .. await JobsAsync("long")];
 
         foreach (var project in Directory.GetDirectories(RepositoryFiles.PathOf("tests"), "*.Tests").Select(Path.GetFileName))
         {
@@ -24,6 +24,7 @@ public sealed partial class TestSuiteTests : IDisposable
             foreach (var name in words.SelectMany(first => words.Select(second => first + second)))
             {
                 Assert.Equal((project, name, 1), (project, name, own.Count(job => job.Runs(name, part: ""))));
+                Assert.Equal((project, name, 1), (project, name, own.Count(job => job.Runs(name, part: "long"))));
                 Assert.DoesNotContain(own, job => job.Runs(name, part: "slow"));
             }
         }

@@ -12,6 +12,7 @@ public sealed class GrainTests
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Grains_lose_no_count_when_a_node_dies()
     {
         await using var cluster = await StartAsync();
@@ -48,6 +49,7 @@ public sealed class GrainTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Part", "long")]
     public async Task Of_activations_that_write_at_once_none_undoes_what_another_has_written(bool isStrong)
     {
         await using var cluster = await StartAsync();

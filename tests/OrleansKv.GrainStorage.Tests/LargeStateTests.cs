@@ -21,6 +21,7 @@ public sealed class LargeStateTests(TableCluster store) : IAsyncLifetime
     public async Task DisposeAsync() => await _app.DisposeAsync();
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_state_grows_and_shrinks_across_the_size_of_a_value_and_leaves_no_parts_behind()
     {
         var state = await ReadAsync();
@@ -68,6 +69,7 @@ public sealed class LargeStateTests(TableCluster store) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Of_two_writers_one_wins_and_a_reader_beside_them_gets_whole_states()
     {
         await WriteAsync(await ReadAsync(), Large);

@@ -18,6 +18,7 @@ public sealed class QuorumTests
     private volatile bool _refusesCopies;
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_write_succeeds_only_when_it_outlives_the_node_that_took_it()
     {
         await using var cluster = await KvTestCluster.StartAsync(new KvTestClusterOptions

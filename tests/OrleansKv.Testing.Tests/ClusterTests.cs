@@ -25,6 +25,7 @@ public sealed class ClusterTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Part", "long")]
     public async Task What_was_written_outlives_a_node_and_the_node_brings_its_data_back(bool onDisk)
     {
         await using var cluster = await KvTestCluster.StartAsync(new KvTestClusterOptions { OnDisk = onDisk });

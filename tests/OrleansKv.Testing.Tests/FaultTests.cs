@@ -17,6 +17,7 @@ public sealed class FaultTests
     private static readonly KvPutOptions EverywhereInTime = Everywhere with { Timeout = TimeSpan.FromSeconds(5) };
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_node_that_is_cut_off_misses_writes_until_the_cut_is_healed()
     {
         await using var cluster = await KvTestCluster.StartAsync();

@@ -135,6 +135,7 @@ public sealed class AccessTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Part", "long")]
     public async Task A_node_with_a_new_store_is_not_available_until_it_has_heard_of_the_keys(bool isConfigured)
     {
         var (text, isStarted) = (new string('s', 32), false);

@@ -44,6 +44,7 @@ public sealed class FounderFillingTests
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_founder_that_lost_its_disk_and_found_nobody_is_filled_once_another_is_back()
     {
         await using var kv = await StartAsync();

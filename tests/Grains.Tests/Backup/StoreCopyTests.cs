@@ -21,6 +21,7 @@ public sealed class StoreCopyTests : IDisposable
     public void Dispose() => Directory.Delete(_path, recursive: true);
 
     [Fact]
+    [Trait("Part", "long")]
     public Task A_copy_of_a_store_that_writes_and_compacts_is_whole_and_has_all_that_was_written_before() => CopyUnderLoadAsync(_path);
 
     [Fact]

@@ -15,6 +15,7 @@ public sealed class CatalogClusterTests
     private static readonly BucketProperties Plain = new CoordinationOptions().DefaultBucket;
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Buckets_of_each_kind_are_made_with_a_node_dead_and_it_agrees_when_it_returns()
     {
         await using var kv = await KvTestCluster.StartAsync(3);

@@ -21,6 +21,7 @@ public sealed class AntiEntropyTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_replica_that_lost_its_directory_is_filled_again_without_any_read()
     {
         await using var kv = await StartAsync(Quick);
@@ -34,6 +35,7 @@ public sealed class AntiEntropyTests : IDisposable
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_node_that_lost_its_disk_counts_in_no_strict_read_until_every_other_home_replica_has_filled_its_ranges()
     {
         await using var kv = await StartAsync(Quick);
@@ -74,6 +76,7 @@ public sealed class AntiEntropyTests : IDisposable
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_paused_cluster_exchanges_nothing_until_it_is_resumed_and_a_round_is_then_brought_to_its_end()
     {
         await using var kv = await StartAsync(Quick with { Interval = TimeSpan.FromHours(1) });

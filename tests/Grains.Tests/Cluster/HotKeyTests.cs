@@ -64,6 +64,7 @@ public sealed class HotKeyTests
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_node_killed_under_load_loses_nothing_and_reads_bring_it_up_to_date()
     {
         await using var kv = await KvTestCluster.StartAsync(5);

@@ -97,6 +97,7 @@ public sealed class RingChangeTests
     [Theory]
     [InlineData("Silo_3")]
     [InlineData("Silo_1")]
+    [Trait("Part", "long")]
     public async Task A_change_goes_on_when_a_target_or_a_source_that_was_killed_in_mid_transfer_is_back(string killed)
     {
         await using var kv = await StartAsync(3);
@@ -114,6 +115,7 @@ public sealed class RingChangeTests
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task After_the_removal_of_a_dead_node_every_key_has_its_home_replicas_again_and_the_node_may_not_come_back()
     {
         await using var kv = await StartAsync(5);

@@ -11,6 +11,7 @@ public sealed class SmallClusterTests
     private static readonly BucketProperties Defaults = new CoordinationOptions().DefaultBucket;
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Buckets_from_one_node_get_all_copies_when_the_cluster_grows_or_are_named()
     {
         await using var kv = await StartAsync();
@@ -63,6 +64,7 @@ public sealed class SmallClusterTests
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Callers_that_make_a_bucket_linearizable_at_once_end_with_the_highest_n()
     {
         await using var kv = await KvTestCluster.StartAsync(3, static options => options with { Ring = KvTestCluster.SmallRing });

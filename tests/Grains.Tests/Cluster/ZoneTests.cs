@@ -11,6 +11,7 @@ public sealed class ZoneTests
     private static readonly QuorumSize LocalQuorum = new(QuorumKind.LocalQuorum, 0);
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Every_key_outlives_the_loss_of_a_zone()
     {
         await using var kv = await StartAsync();

@@ -19,6 +19,7 @@ public sealed class DataExpiryTests(DataExpiryTests.Nodes nodes) : IClassFixture
     [Theory]
     [InlineData(1)]
     [InlineData(300)]
+    [Trait("Part", "long")]
     public async Task Steady_increments_do_not_prolong_a_window_and_the_next_starts_from_zero(int burst)
     {
         var key = await KeyAsync($"limits-{burst}", DataType.Counter);

@@ -219,6 +219,7 @@ public sealed class DataGrainTests(DataGrainTests.ThreeNodes nodes) : IClassFixt
     [InlineData(3, false)]
     [InlineData(1, false)]
     [InlineData(1, true)]
+    [Trait("Part", "long")]
     public async Task A_repeated_removal_succeeds_only_when_enough_replicas_have_it(int r, bool isWhole)
     {
         var stores = new ConcurrentDictionary<string, FaultyNodeStore>(StringComparer.Ordinal);

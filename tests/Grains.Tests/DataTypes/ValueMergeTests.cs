@@ -33,6 +33,7 @@ public sealed class ValueMergeTests
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Concurrent_values_become_one_and_those_whose_merge_throws_or_that_have_none_stay_siblings()
     {
         await using var kv = await KvTestCluster.StartAsync(3, static options => options with

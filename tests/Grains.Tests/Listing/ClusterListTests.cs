@@ -18,6 +18,7 @@ public sealed class ClusterListTests
     [Theory]
     [InlineData(0)]
     [InlineData(600)]
+    [Trait("Part", "long")]
     public async Task Keys_are_listed_once_each_by_pages_of_any_length_and_deleted_and_expired_ones_are_not(int heapBytes)
     {
         // A node that is short of memory selects each page from a scan.
@@ -71,6 +72,7 @@ public sealed class ClusterListTests
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_dead_node_and_one_that_is_back_without_what_it_missed_change_nothing_and_two_dead_ones_are_an_error_after_which_the_listing_goes_on()
     {
         await using var kv = await KvTestCluster.StartAsync(5);
@@ -105,6 +107,7 @@ public sealed class ClusterListTests
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Each_key_is_listed_once_while_nodes_join_and_leave()
     {
         await using var kv = await KvTestCluster.StartAsync(3, static options => options with { Handoff = options.Handoff with { DropDelay = TimeSpan.FromMilliseconds(200) } });

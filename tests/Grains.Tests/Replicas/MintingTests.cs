@@ -72,6 +72,7 @@ public sealed class MintingTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Part", "long")]
     public async Task A_last_write_is_acknowledged_by_the_others_when_its_maker_fails_or_the_deadline_comes(bool fails)
     {
         var (kv, _) = await StartAsync(3, ConflictPolicy.LastWriteWins);

@@ -53,6 +53,7 @@ public sealed class UnreadReplacementTests : IAsyncLifetime
     [InlineData(ConflictPolicy.Siblings, 2)]
     [InlineData(ConflictPolicy.LastWriteWins, 3)]
     [InlineData(ConflictPolicy.LastWriteWins, 4)]
+    [Trait("Part", "long")]
     public async Task A_replica_that_replaces_records_unread_stores_the_same_bytes_as_one_that_merges(ConflictPolicy conflict, int seed)
     {
         var (random, replies, unread) = (new Random(seed), new List<WriteReply>(), 0);

@@ -119,6 +119,7 @@ public sealed class AdmissionControlTests
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public void Nothing_stays_held_or_waiting_after_any_sequence_of_requests() => Prop.ForAll(
         Gen.Choose(0, 999).ListOf(400).ToArbitrary(), static steps =>
         {

@@ -77,6 +77,7 @@ public sealed class CatalogImportTests
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Two_of_three_nodes_import_also_after_a_stop_in_the_middle_of_the_vote()
     {
         await MakeOldAsync(0, 1);
@@ -102,6 +103,7 @@ public sealed class CatalogImportTests
     [InlineData(2, new[] { 0, 1, 2 })]
     [InlineData(1, new[] { 1, 2 })]
     [InlineData(1, new[] { 0, 1, 2 }, true)]
+    [Trait("Part", "long")]
     public async Task A_majority_serves_nothing_while_two_stores_are_absent_new_or_copied(int absent, int[] old, bool hasCopy = false)
     {
         await MakeOldAsync(old);

@@ -79,6 +79,7 @@ public sealed class DockerfileTests
 
     [Theory]
     [MemberData(nameof(Names))]
+    [Trait("Part", "long")]
     public async Task What_it_publishes_runs_and_credits_its_libraries(string name)
     {
         var directory = Directory.CreateTempSubdirectory("kv-publish-");

@@ -26,6 +26,7 @@ public sealed class UnseenValueTests(ClientCluster cluster) : IClassFixture<Clie
 
     [Theory]
     [MemberData(nameof(Ways))]
+    [Trait("Part", "long")]
     public async Task Eight_writers_who_resolve_and_write_on_condition_lose_no_acknowledged_item(Way way)
     {
         await using var client = cluster.Client(way);

@@ -97,6 +97,7 @@ public sealed partial class TripTests(ClientCluster cluster) : IClassFixture<Cli
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Slow_calls_that_come_one_by_one_take_a_bounded_number_of_connections_and_the_rest_then_share_a_trip()
     {
         var calls = new List<Task>();
@@ -177,6 +178,7 @@ public sealed partial class TripTests(ClientCluster cluster) : IClassFixture<Cli
     [Theory]
     [InlineData(1_000)]
     [InlineData(10_000)]
+    [Trait("Part", "long")]
     public async Task Many_keys_are_read_with_few_requests_and_in_their_order(int count)
     {
         await _client.PutManyAsync([.. Enumerable.Range(0, 100).Select(i => new KvPut((_bucket, $"k{i}"), Bytes(i)))]);

@@ -12,6 +12,7 @@ public sealed class OrleansTransactionTests
     private const int Accounts = 6;
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Transfers_are_whole_and_acknowledged_ones_stay_while_answers_are_lost_and_a_node_and_the_silo_die()
     {
         await using var store = await KvTestCluster.StartAsync(new KvTestClusterOptions { Http = true });

@@ -93,6 +93,7 @@ public sealed class JournalTests(TableCluster store) : IAsyncLifetime
     [InlineData("plain", 0, 3)]
     [InlineData("plain", 1, 1_003)]
     [InlineData("secret", 0, 1_003)]
+    [Trait("Part", "long")]
     public async Task An_activation_replays_only_what_no_true_snapshot_has(string first, int nextVersion, int replayed)
     {
         var (notebook, all) = (await StartAsync(), new List<string> { first });
@@ -134,6 +135,7 @@ public sealed class JournalTests(TableCluster store) : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Part", "long")]
     public async Task A_journal_of_LogStorage_is_taken_over_also_after_a_copy_that_broke_off(bool breaksOff)
     {
         var all = new List<string>();

@@ -21,6 +21,7 @@ public sealed class QueueCacheTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Part", "long")]
     public void Each_consumer_gets_its_sends_once_and_in_order_and_the_checkpoint_passes_none_that_is_open(int seed)
     {
         SynchronizationContext.SetSynchronizationContext(null);

@@ -121,6 +121,7 @@ public sealed class StreamTests(TableCluster store) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Subscriptions_and_checkpoints_outlive_all_silos()
     {
         await StartAsync();
@@ -134,6 +135,7 @@ public sealed class StreamTests(TableCluster store) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_stuck_consumer_holds_its_events_and_shows_as_lag_but_stops_no_other()
     {
         var (stuck, lags) = (new TaskCompletionSource(), new ConcurrentQueue<double>());

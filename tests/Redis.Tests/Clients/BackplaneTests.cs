@@ -19,6 +19,7 @@ public sealed class BackplaneTests
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Part", "long")]
     public async Task SignalR_reaches_the_clients_of_another_server_in_order_before_and_after_a_node_is_killed(int killed)
     {
         await using var cluster = await RedisCluster.StartAsync(3);
@@ -59,6 +60,7 @@ public sealed class BackplaneTests
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Part", "long")]
     public async Task FusionCache_updates_the_memory_of_another_server_before_and_after_a_node_is_killed(int killed)
     {
         await using var cluster = await RedisCluster.StartAsync(3);

@@ -12,6 +12,7 @@ public sealed class HangfireTests
     private static readonly ConcurrentDictionary<int, int> Runs = new();
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Hangfire_runs_each_job_of_a_long_queue_once()
     {
         const int Jobs = 1_000, Threads = 32;

@@ -27,6 +27,7 @@ public sealed class ProgramTests(RedisCluster cluster)
     [InlineData("node", "node/rate-limits.cjs")]
     [InlineData("node", "node/ioredis.cjs")]
     [InlineData("node", "node/sessions.cjs")]
+    [Trait("Part", "long")]
     public async Task A_client_works_with_two_nodes(string runtime, string script)
     {
         await Cli(0, "-e", "FLUSHDB").SucceedAsync();

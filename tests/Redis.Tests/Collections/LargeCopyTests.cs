@@ -46,6 +46,7 @@ public sealed class LargeCopyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_copy_shows_only_whole_states_while_its_source_changes_and_can_be_promoted()
     {
         await _writer.FillAsync("RPUSH", "q");

@@ -120,6 +120,7 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Data_that_the_running_cluster_does_not_use_is_backed_up_only_if_it_is_named()
     {
         await MakeStoreAsync("data/node-1");

@@ -36,6 +36,7 @@ public sealed partial class ClusterBackupTests : IDisposable
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_backup_succeeds_only_when_it_is_whole_and_a_failed_one_changes_neither_the_file_nor_the_age()
     {
         await using var up = await StartAsync(new UpSettings(3, 0, _data.Settings));

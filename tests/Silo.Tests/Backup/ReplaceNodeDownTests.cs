@@ -7,6 +7,7 @@ namespace OrleansKv.Silo.Backup;
 public sealed class ReplaceNodeDownTests(RestoreCluster cluster) : IClassFixture<RestoreCluster>
 {
     [Fact]
+    [Trait("Part", "long")]
     public async Task Each_kind_goes_back_but_a_bucket_or_a_backup_with_gaps_is_refused()
     {
         var (up, kinds) = (cluster.Up, Kinds.Keys.Except(["single"]).ToList());

@@ -241,6 +241,7 @@ public sealed partial class ReplaceOnOneNodeTests(ReplaceNode node) : IClassFixt
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_link_follows_and_its_read_only_copy_is_refused()
     {
         await using var target = await StartAsync(new UpSettings(1, 0, StoreSettings.Memory));

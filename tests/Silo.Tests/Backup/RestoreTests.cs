@@ -166,6 +166,7 @@ public sealed class RestoreTests(RestoreCluster cluster) : IClassFixture<Restore
     [InlineData("--stream")]
     [InlineData("--repository")]
     [InlineData("--data")]
+    [Trait("Part", "long")]
     public async Task Only_the_first_merge_of_a_backup_into_other_data_needs_consent(string how)
     {
         foreach (var bucket in (string[])["merged", "apart"]) await cluster.FillAsync(bucket, "lww", "k");

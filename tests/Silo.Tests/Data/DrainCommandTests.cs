@@ -11,6 +11,7 @@ namespace OrleansKv.Silo.Data;
 public sealed class DrainCommandTests
 {
     [Fact]
+    [Trait("Part", "long")]
     public async Task An_operator_drains_nodes_sees_that_and_undoes_it()
     {
         await using var up = await UpApplication.StartAsync(new UpSettings(3, 0, StoreSettings.Memory), CancellationToken.None);

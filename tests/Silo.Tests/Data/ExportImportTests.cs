@@ -20,6 +20,7 @@ public sealed class ExportImportTests(ExportImportTests.Clusters clusters) : ICl
     [InlineData(1, "jsonl", ".")]
     [InlineData(2, "csv", "..")]
     [InlineData(3, "csv", "-5")]
+    [Trait("Part", "long")]
     public async Task Whatever_is_stored_is_exported_and_imported_again(int seed, string format, string name)
     {
         var random = new Random(seed);

@@ -8,6 +8,7 @@ namespace OrleansKv.Silo.Data;
 public sealed class ToolVariablesTests
 {
     [Fact]
+    [Trait("Part", "long")]
     public async Task Commands_go_to_KV_URL_unless_a_flag_names_the_cluster_and_an_export_is_private()
     {
         const string Script = """

@@ -30,6 +30,7 @@ public sealed class FaultControlTests(FaultControlTests.RunningCluster running) 
     [Theory]
     [InlineData("pause", "resume")]
     [InlineData("cut", "heal")]
+    [Trait("Part", "long")]
     public async Task A_node_that_is_paused_or_cut_off_is_missed_by_the_others_and_not_by_clients(string fault, string end)
     {
         await WaitUntilWholeAsync();

@@ -34,6 +34,7 @@ public sealed class StopGuardTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_pod_waits_while_another_node_is_down_and_says_so()
     {
         await StartAsync();

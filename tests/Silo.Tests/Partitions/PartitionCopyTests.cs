@@ -19,6 +19,7 @@ public sealed class PartitionCopyTests(RestoreCluster cluster) : IClassFixture<R
     [InlineData("--stream")]
     [InlineData("--data")]
     [InlineData("--repository")]
+    [Trait("Part", "long")]
     public async Task A_restored_partition_has_its_keys_without_the_trimmed_ones_and_its_last_number(string how)
     {
         await CreateAsync(Up);
@@ -99,6 +100,7 @@ public sealed class PartitionCopyTests(RestoreCluster cluster) : IClassFixture<R
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_link_copies_entries_and_trims_and_a_promoted_copy_continues_the_numbers()
     {
         await using Region source = await Region.StartAsync(), target = await Region.StartAsync(3, 16);

@@ -10,6 +10,7 @@ namespace OrleansKv.Silo.Partitions;
 public sealed class PartitionModelTests
 {
     [Fact]
+    [Trait("Part", "long")]
     public async Task Pages_equal_a_sorted_model_with_replicas_dead_stale_and_moving_on_log_stores()
     {
         using var data = new DataDirectory();

@@ -61,6 +61,7 @@ public sealed class ReleasedDataTests
     [InlineData("f102031", "{tag}1")]
     [InlineData("d18e6e84", "1")]
     [InlineData("8847e8fb", "{tag}1")]
+    [Trait("Part", "long")]
     public async Task Its_Redis_collections_grow_larger_than_a_value_and_keep_their_elements(string release, string name)
     {
         using var data = new DataDirectory();

@@ -69,6 +69,7 @@ public sealed partial class ReplicationTests(TwoRegions regions) : IClassFixture
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_link_whose_key_may_not_read_sends_all_but_learns_nothing_of_the_targets_own_keys()
     {
         const string Rights = "--write blind* --delete blind* --administer blind*";

@@ -28,6 +28,7 @@ public sealed class ClusterTlsTests : IDisposable
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Only_nodes_and_clients_with_a_certificate_of_the_authority_come_in_and_who_refuses_says_why()
     {
         _certificates.Run("--nodes", "node-2,front-door");

@@ -12,6 +12,7 @@ public sealed class HttpsCommandTests : IDisposable
 
     /// <summary>Its nodes are processes in other directories, where the certificate's path leads nowhere.</summary>
     [Fact]
+    [Trait("Part", "long")]
     public async Task Commands_reach_a_cluster_with_a_certificate_of_ones_own()
     {
         string Relative(string file) => Path.GetRelativePath(Directory.GetCurrentDirectory(), _certificates.Of("node-1", file));

@@ -18,6 +18,7 @@ public sealed class PeerProofTests : KeyedNodes
     private const int Removed = 1457;
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_node_with_another_key_or_none_is_refused_and_one_with_the_clusters_key_needs_no_other_setting()
     {
         await StartAllAsync(Admin(First));
@@ -38,6 +39,7 @@ public sealed class PeerProofTests : KeyedNodes
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_stranger_gets_in_while_the_level_is_held_but_adds_no_key_and_is_cut_off_when_the_level_rises()
     {
         await Task.WhenAll(StartAsync(0, Admin(First)), StartAsync(1, Admin(First)), StartAsync(2, Admin(First), Held));
@@ -92,6 +94,7 @@ public sealed class PeerProofTests : KeyedNodes
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_member_that_was_removed_while_it_missed_a_rotation_learns_of_its_removal_and_stops()
     {
         await StartAllAsync(Admin(First));

@@ -162,6 +162,7 @@ public sealed class SeedClusteringTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Nodes_without_seeds_meet_in_their_directory_beside_those_of_an_earlier_release()
     {
         var file = Path.Combine(_nodes.Directory, "silos.json");

@@ -78,6 +78,7 @@ public sealed class WrongSettingTests : IAsyncLifetime
     [InlineData("bucket")]
     [InlineData("nothing")]
     [InlineData("nothing, but restarted")]
+    [Trait("Part", "long")]
     public async Task A_cluster_of_one_joins_a_grown_one_of_its_name_only_if_nobody_has_used_it(string written)
     {
         var grown = await FoundAsync(1);

@@ -45,6 +45,7 @@ public sealed class MachineTests : IDisposable
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_node_keeps_its_files_private_withdraws_its_former_admin_key_and_ends_when_its_directory_is_moved()
     {
         // Each start has another key.

@@ -14,6 +14,7 @@ public sealed class SingleNodeTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task It_makes_a_key_says_how_to_get_it_and_keeps_both_key_and_data()
     {
         var port = TestPorts.Free(3);

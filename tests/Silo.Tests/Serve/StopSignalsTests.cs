@@ -26,6 +26,7 @@ public sealed class StopSignalsTests : IDisposable
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_node_that_waits_for_its_store_ends_with_0_when_it_is_told_to_stop()
     {
         using var database = new TcpListener(IPAddress.Loopback, 0);

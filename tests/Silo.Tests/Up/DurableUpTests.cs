@@ -42,6 +42,7 @@ public sealed class DurableUpTests : IDisposable
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_killed_node_comes_back_with_what_it_had()
     {
         await using var up = await StartAsync(3);
@@ -56,6 +57,7 @@ public sealed class DurableUpTests : IDisposable
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Data_that_has_access_keys_can_be_started_without_one_and_it_says_that_others_need_one()
     {
         var settings = new UpSettings(1, 0, _data.Settings);

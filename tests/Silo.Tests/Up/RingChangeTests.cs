@@ -54,6 +54,7 @@ public sealed class RingChangeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_dead_node_is_removed_its_copies_are_made_anew_and_it_does_not_come_back()
     {
         const int keys = 2_000;
@@ -120,6 +121,7 @@ public sealed class RingChangeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_node_is_started_under_a_name_that_is_free_and_fit()
     {
         await using var up = await StartAsync(1);

@@ -157,6 +157,7 @@ public sealed class UpTests(UpTests.RunningCluster running) : IClassFixture<UpTe
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task A_stop_under_load_waits_less_than_five_seconds()
     {
         var up = await UpApplication.StartAsync(new UpSettings(5, 0, StoreSettings.Memory), CancellationToken.None);

@@ -31,6 +31,7 @@ public sealed class SimProgramTests
     }
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Hashes_come_in_the_order_of_seeds_and_the_summary_out_of_the_way()
     {
         var (output, error) = await RunAsync("--seed", "1", "--runs", "4", "--jobs", "3", "--hashes");

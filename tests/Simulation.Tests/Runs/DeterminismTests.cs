@@ -20,6 +20,7 @@ public sealed class DeterminismTests(FixedSeeds fixedSeeds)
 
     [Theory]
     [InlineData(FewSeeds)]
+    [Trait("Part", "long")]
     public async Task A_seed_gives_the_same_trace_again(int seeds)
     {
         // One job alone, where the first time there were as many as processors.

@@ -8,6 +8,7 @@ public sealed class ReplicationRunTests
     public static IEnumerable<object[]> Bugs => ReplicationRun.Finds.Select(static each => new object[] { each.Bug, each.Check });
 
     [Fact]
+    [Trait("Part", "long")]
     public async Task Two_linked_clusters_keep_their_promises_and_a_seed_repeats_its_run()
     {
         var (first, again, other) = (await RunAsync(1), await RunAsync(1), await RunAsync(2));

@@ -51,6 +51,7 @@ public abstract class ScaleTests(int nodes)
 
     public sealed class Ten() : ScaleTests(10);
 
+    [Trait("Part", "long")]
     public sealed class Hundred() : ScaleTests(100);
 
     [Trait("Part", "slow")]

@@ -35,6 +35,7 @@ public sealed class RemovalTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Part", "long")]
     public async Task A_removed_key_stays_removed_whenever_compaction_dies(bool machine)
     {
         for (var step = 0; step < 4000; step += 1 + (step / 7))
