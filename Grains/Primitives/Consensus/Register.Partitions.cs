@@ -55,15 +55,25 @@ internal sealed partial class Register
         // A read-only copy keeps the revision and the time by which it compares its head with the source's.
         if (part.IsInCopy)
             (_content, Changes) = (HeadToWrite, Changes + 1);
-        // No client has written, so the time stays. Otherwise the head would outlive a drop that the proposer has yet to learn of.
-        else if (operation.Action is RegisterAction.Release or RegisterAction.EndTrim)
-            Set(HeadToWrite, revision, _written.UnixMilliseconds);
-        else
+        else if (operation.Action is RegisterAction.Append or RegisterAction.Trim)
             Set(HeadToWrite, revision, now);
+        else
+            TidyHead(revision);
         _head = after with { Last = Math.Max(after.Last, last) };
         return new(AnswerKind.Done, revision, _head.Last);
 
         bool IsEnded(OpenTrim trim) => trim.Revision == operation.Amount;
+    }
+
+    /// <summary>
+    /// No client has written the head. So it keeps its time, or it would outlive a drop that the proposer has yet to learn of. And if it
+    /// came from a backup, a later backup may still replace it.
+    /// </summary>
+    private void TidyHead(long revision)
+    {
+        var restoredFrom = Notes.RestoredFrom;
+        Set(HeadToWrite, revision, _written.UnixMilliseconds);
+        Notes.RestoredFrom = restoredFrom;
     }
 
     private PartitionHead Append(PartitionHead head, long last, RegisterOperation append, long revision, long now)

@@ -1,6 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Primitives.Consensus;
 using OrleansKv.Primitives.Versioning;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Partitions;
 
@@ -64,6 +65,7 @@ public sealed class PartitionHeadTests
     [Theory]
     [InlineData(nameof(RegisterAction.Release), 0)]
     [InlineData(nameof(RegisterAction.EndTrim), 0)]
+    [InlineData(nameof(RegisterAction.Reopen), 0)]
     [InlineData(nameof(RegisterAction.Append), 2)]
     public void Only_a_write_of_a_client_keeps_a_head_from_a_drop_that_the_proposer_has_yet_to_learn_of(string action, long last)
     {
@@ -81,5 +83,27 @@ public sealed class PartitionHeadTests
         third.Expire(DateTimeOffset.FromUnixTimeMilliseconds(after));
 
         Assert.Equal((1, last), (second.Changes, third.Head.Last));
+    }
+
+    [Fact]
+    public void A_later_backup_replaces_a_restored_head_that_the_sweep_has_tidied()
+    {
+        const long sweep = 1_000;
+        var trimmed = PartitionHead.Empty.Trim(new("p", "p/0"), revision: 1, time: 0)! with { Last = 5 };
+        var first = new Register(null, floor: 0) { HeadContext = new("p/", 0, 0, 0, static _ => 0) };
+        first.Apply(Restore(trimmed, ballot: 1), null, sweep - 1, now: 5_000);
+        first.Apply(new(RegisterAction.EndTrim) { Partition = new("/"), Amount = 1 }, null, sweep, now: 5_000);
+        Assert.Empty(first.Head.Trims);
+
+        var second = new Register(first.Propose(sweep), floor: 0);
+        second.Apply(Restore(trimmed with { Last = 9 }, ballot: 2), null, sweep + 1, now: 6_000);
+
+        Assert.Equal(9, second.Head.Last);
+
+        static RegisterOperation Restore(PartitionHead head, long ballot) => new(RegisterAction.Restore)
+        {
+            Restored = new(
+                ballot, new(ballot << HybridTimestamp.LogicalBits), head.Write(), new RegisterNotes { Revision = ballot }.Write()),
+        };
     }
 }
