@@ -1,4 +1,5 @@
 using OrleansKv.Admission.Memory;
+using OrleansKv.Hosting;
 using OrleansKv.Topology.Membership;
 using OrleansKv.Topology.Ring;
 
@@ -7,6 +8,8 @@ namespace OrleansKv.Node.Hosting;
 /// <summary>What every silo of this program is set up with, in whichever process it runs.</summary>
 internal static class NodeSilo
 {
+    private const long AddressBytes = 64;
+
     /// <summary>Sets a silo's names and ports, and what happens when Orleans gives the silo up.</summary>
     /// <remarks><paramref name="end"/>: ends the node; it is given the reason.</remarks>
     public static void Configure(ISiloBuilder silo, (string ClusterId, string ServiceId) cluster, string name, Action<EndpointOptions> endpoints, Action<string> end)
@@ -14,8 +17,10 @@ internal static class NodeSilo
         silo.Configure<ClusterOptions>(options => (options.ClusterId, options.ServiceId) = cluster);
         silo.Configure<SiloOptions>(options => options.SiloName = name);
         silo.Configure(endpoints);
-        // Orleans reserves 19 MB for the default of a million entries, which is a tenth of a small heap.
-        silo.Configure<GrainDirectoryOptions>(static grains => grains.CacheSize = (int)(ProcessMemory.Limit(64L * grains.CacheSize) / 64));
+        // By default Orleans reserves 19 MB for the addresses of a million grains. Each full garbage collection reads those tables, also
+        // after their silo has stopped. A node calls a few grains for each key range and each node.
+        silo.Services.AddOptions<GrainDirectoryOptions>().Configure<KvNodeOptions>(static (grains, node) =>
+            grains.CacheSize = (int)(ProcessMemory.Limit(AddressBytes * AddressesFor(node.Ring.KeyRanges)) / AddressBytes));
         // Orleans would abandon an activation after 30 s, and begin another beside it. On a starved machine, the start would fail.
         silo.Configure<GrainCollectionOptions>(static grains => grains.ActivationTimeout = TimeSpan.FromDays(1));
         silo.Services.AddSingleton<IFatalErrorHandler>(new NodeEnd(end));
@@ -24,6 +29,8 @@ internal static class NodeSilo
     /// <summary>Sets the addresses of a silo that is reached from this machine alone.</summary>
     public static void OnLoopback(EndpointOptions endpoints, int siloPort, int gatewayPort) =>
         (endpoints.AdvertisedIPAddress, endpoints.SiloPort, endpoints.GatewayPort) = (IPAddress.Loopback, siloPort, gatewayPort);
+
+    private static int AddressesFor(int keyRanges) => 8_192 + (16 * keyRanges);
 
     /// <summary>Orleans ends the whole process when the other silos have declared this one dead. Here whoever runs the node decides.</summary>
     private sealed class NodeEnd(Action<string> end) : IFatalErrorHandler
