@@ -13,7 +13,7 @@ internal sealed class PageCache : IDisposable
     private const int EntryBytes = 128;
 
     /// <summary>For each of two generations. A page that is used moves to the younger, and the older is dropped whole.</summary>
-    /// <remarks>A sorted set of a million short members takes about half of one.</remarks>
+    /// <remarks>A sorted set of a million short members takes about 60 MB.</remarks>
     private readonly long _maxBytes = ProcessMemory.Limit(128 << 20);
     private readonly Lock _lock = new();
     private volatile ConcurrentDictionary<(ObjectKey Owner, PageId Id), byte[]> _young = new(), _old = new();
