@@ -56,7 +56,6 @@ public sealed partial class EveryPortTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Part", "long")]
     public async Task Every_port_of_the_manual_refuses_a_caller_without_a_key()
     {
         var tries = new Dictionary<string, Func<Task>>
