@@ -4,6 +4,7 @@ using OrleansKv.Silo.Up;
 namespace OrleansKv.Silo;
 
 /// <summary><c>kv store</c> on the directories of a cluster that has stopped.</summary>
+[Trait("Part", "long")]
 public sealed class StoreCommandTests : IAsyncLifetime, IDisposable
 {
     private readonly DataDirectory _data = new();

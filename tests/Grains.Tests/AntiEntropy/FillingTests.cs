@@ -10,6 +10,7 @@ namespace OrleansKv.AntiEntropy;
 
 /// <summary>Five nodes, of which one comes back with an empty store while another stays away.</summary>
 [Collection(TimedClusters.Name)]
+[Trait("Part", "long")]
 public sealed class FillingTests : IAsyncLifetime
 {
     private static readonly QuorumSize All = new(QuorumKind.All, 0);

@@ -9,6 +9,7 @@ namespace OrleansKv.AntiEntropy;
 
 /// <summary>Three nodes, which remember each other so that one that lost its disk is known for it, whoever is there to be asked.</summary>
 [Collection(TimedClusters.Name)]
+[Trait("Part", "long")]
 public sealed class NodeMeetingsTests : ThreeFoundersTests
 {
     private static readonly QuorumSize All = new(QuorumKind.All, 0);

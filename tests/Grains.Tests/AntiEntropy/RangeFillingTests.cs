@@ -12,6 +12,7 @@ namespace OrleansKv.AntiEntropy;
 
 /// <summary>What a node makes of damage, of late news and of its own restarts when it judges what it has lost.</summary>
 [Collection(TimedClusters.Name)]
+[Trait("Part", "long")]
 public sealed class RangeFillingTests : ThreeFoundersTests
 {
     [Fact]

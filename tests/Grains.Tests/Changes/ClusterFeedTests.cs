@@ -10,6 +10,7 @@ namespace OrleansKv.Changes;
 
 /// <summary>The feed on real silos and stores. The simulator's scenarios have the faults.</summary>
 [Collection(PostgresCollection.Name)]
+[Trait("Part", "long")]
 public sealed class ClusterFeedTests(PostgresServer server) : IDisposable
 {
     private static readonly BucketProperties Fed =

@@ -7,6 +7,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Cluster;
 
 /// <summary>Many clients on few keys, while nodes are slow, fail, or are killed.</summary>
+[Trait("Part", "long")]
 public sealed class HotKeyTests
 {
     [Fact]
@@ -64,7 +65,6 @@ public sealed class HotKeyTests
     }
 
     [Fact]
-    [Trait("Part", "long")]
     public async Task A_node_killed_under_load_loses_nothing_and_reads_bring_it_up_to_date()
     {
         await using var kv = await KvTestCluster.StartAsync(5);

@@ -5,13 +5,13 @@ using OrleansKv.Ring;
 namespace OrleansKv.Cluster;
 
 /// <summary>Six nodes in three zones, two each, and N = 3. Requests come in by <c>Silo_0</c>.</summary>
+[Trait("Part", "long")]
 public sealed class ZoneTests
 {
     private const int Keys = 100;
     private static readonly QuorumSize LocalQuorum = new(QuorumKind.LocalQuorum, 0);
 
     [Fact]
-    [Trait("Part", "long")]
     public async Task Every_key_outlives_the_loss_of_a_zone()
     {
         await using var kv = await StartAsync();

@@ -9,6 +9,7 @@ using OrleansKv.Topology.Ring;
 namespace OrleansKv.Scrub;
 
 /// <summary>Keys whose every copy is damaged.</summary>
+[Trait("Part", "long")]
 public sealed class LostKeyTests : ScrubCluster
 {
     private static readonly string[] Buckets = ["plain", "strong", "agreed"];
@@ -16,7 +17,6 @@ public sealed class LostKeyTests : ScrubCluster
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    [Trait("Part", "long")]
     public async Task A_lost_key_is_an_error_also_after_a_scrub_and_restarts_until_it_is_written_or_deleted(int nodes)
     {
         await StartAsync(nodes);

@@ -7,6 +7,7 @@ using OrleansKv.Storage.States;
 
 namespace OrleansKv.Scrub;
 
+[Trait("Part", "long")]
 public sealed class ScrubTests : ScrubCluster
 {
     [Fact]
@@ -58,7 +59,6 @@ public sealed class ScrubTests : ScrubCluster
     }
 
     [Fact]
-    [Trait("Part", "long")]
     public async Task With_a_node_dead_it_repairs_what_it_can_and_strict_requests_go_on()
     {
         await StartAsync();
@@ -77,7 +77,6 @@ public sealed class ScrubTests : ScrubCluster
     }
 
     [Fact]
-    [Trait("Part", "long")]
     public async Task A_pass_goes_on_after_a_restart_and_its_end_outlasts_the_next()
     {
         await StartAsync(options: new AntiEntropyOptions { ScrubInterval = TimeSpan.Zero, ScrubBytesPerSecond = 64 << 10 });

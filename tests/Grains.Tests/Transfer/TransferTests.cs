@@ -9,6 +9,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Transfer;
 
 [Collection(TimedClusters.Name)]
+[Trait("Part", "long")]
 public sealed class TransferTests
 {
     private const int Keys = 600;

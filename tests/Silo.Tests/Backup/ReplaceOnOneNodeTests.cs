@@ -74,6 +74,7 @@ public sealed class ReplaceNode : IAsyncLifetime
 }
 
 /// <summary>The cases of <c>kv restore --replace</c> that need no replicas.</summary>
+[Trait("Part", "long")]
 public sealed partial class ReplaceOnOneNodeTests(ReplaceNode node) : IClassFixture<ReplaceNode>, IDisposable
 {
     private UpApplication Up => node.Up;
@@ -241,7 +242,6 @@ public sealed partial class ReplaceOnOneNodeTests(ReplaceNode node) : IClassFixt
     }
 
     [Fact]
-    [Trait("Part", "long")]
     public async Task A_link_follows_and_its_read_only_copy_is_refused()
     {
         await using var target = await StartAsync(new UpSettings(1, 0, StoreSettings.Memory));

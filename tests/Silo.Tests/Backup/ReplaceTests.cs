@@ -7,6 +7,7 @@ using static OrleansKv.Silo.Backup.RestoreCluster;
 namespace OrleansKv.Silo.Backup;
 
 /// <summary><c>kv restore --replace</c> on three nodes.</summary>
+[Trait("Part", "long")]
 public sealed class ReplaceTests(RestoreCluster cluster) : IClassFixture<RestoreCluster>
 {
     internal const string NothingToDo = "0 to change, 0 to bring back, 0 to delete";

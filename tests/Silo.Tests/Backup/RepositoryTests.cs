@@ -12,6 +12,7 @@ using static OrleansKv.Silo.Backup.RestoreCluster;
 namespace OrleansKv.Silo.Backup;
 
 /// <summary><c>kv backup --repository</c>, and <c>kv restore --at</c>.</summary>
+[Trait("Part", "long")]
 public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixture<RestoreCluster>
 {
     private readonly string _path = cluster.NewPath();
@@ -19,7 +20,6 @@ public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixt
     private UpApplication Up => cluster.Up;
 
     [Fact]
-    [Trait("Part", "long")]
     public async Task Each_point_restores_the_writes_deletes_and_expiries_of_its_time_in_every_kind_of_bucket()
     {
         foreach (var kind in Kinds.Keys) await cluster.FillAsync($"all-{kind}", kind, "same", "changed", "deleted");
@@ -51,7 +51,6 @@ public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixt
     }
 
     [Fact]
-    [Trait("Part", "long")]
     public async Task Drops_deleted_prefixes_new_buckets_and_properties_are_in_an_increment_and_survive_pruning()
     {
         foreach (var kind in (string[])["lww", "linearizable"])
@@ -149,7 +148,6 @@ public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixt
     }
 
     [Fact]
-    [Trait("Part", "long")]
     public async Task Increments_go_on_through_restarts_and_a_lost_history_brings_a_full_backup_that_says_so()
     {
         using var data = new DataDirectory();
@@ -188,7 +186,6 @@ public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixt
     }
 
     [Fact]
-    [Trait("Part", "long")]
     public async Task Backups_through_a_pipe_and_points_under_transfers_have_the_exact_sum()
     {
         const int Accounts = 20, Rounds = 3;
@@ -228,7 +225,6 @@ public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixt
     }
 
     [Fact]
-    [Trait("Part", "long")]
     public async Task Changed_values_that_fill_several_pages_of_a_range_are_all_in_an_increment()
     {
         using var data = new DataDirectory();

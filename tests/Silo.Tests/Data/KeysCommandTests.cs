@@ -5,6 +5,7 @@ using OrleansKv.Silo.Up;
 namespace OrleansKv.Silo.Data;
 
 /// <summary>Access keys from the command line, against a cluster as <c>kv up --keys</c> starts it.</summary>
+[Trait("Part", "long")]
 public sealed class KeysCommandTests : IAsyncLifetime
 {
     private readonly string _keyFile = Path.GetTempFileName();

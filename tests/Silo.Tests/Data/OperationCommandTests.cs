@@ -6,6 +6,7 @@ using OrleansKv.Node.Stores;
 namespace OrleansKv.Silo.Data;
 
 /// <summary>The commands for values that merge by themselves, against a cluster as <c>kv up</c> starts it.</summary>
+[Trait("Part", "long")]
 public sealed class OperationCommandTests : IAsyncLifetime
 {
     private UpApplication _up = null!;

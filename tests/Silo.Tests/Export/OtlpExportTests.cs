@@ -4,6 +4,7 @@ using OrleansKv.Client;
 namespace OrleansKv.Silo.Export;
 
 /// <summary>The programs with the variables of OpenTelemetry, and a collector.</summary>
+[Trait("Part", "long")]
 public sealed class OtlpExportTests
 {
     private const string Bucket = "secret-bucket";

@@ -10,6 +10,7 @@ using OrleansKv.Node.Stores;
 namespace OrleansKv.Silo.Kubernetes;
 
 /// <summary>The preStop hook before a real cluster of node-1 to node-3. The project Kubernetes.Tests runs it in pods.</summary>
+[Trait("Part", "long")]
 public sealed class StopGuardTests : IAsyncLifetime, IDisposable
 {
     private static readonly DateTimeOffset Tomorrow = DateTimeOffset.UtcNow.AddDays(1);
@@ -34,7 +35,6 @@ public sealed class StopGuardTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    [Trait("Part", "long")]
     public async Task A_pod_waits_while_another_node_is_down_and_says_so()
     {
         await StartAsync();

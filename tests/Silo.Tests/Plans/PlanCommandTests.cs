@@ -6,6 +6,7 @@ using OrleansKv.Node.Stores;
 namespace OrleansKv.Silo.Plans;
 
 /// <summary><c>kv node join</c> and what follows it, against a cluster as <c>kv up</c> starts it.</summary>
+[Trait("Part", "long")]
 public sealed class PlanCommandTests : IAsyncLifetime
 {
     private UpApplication _up = null!;

@@ -1,5 +1,6 @@
 namespace OrleansKv.Silo.Replication;
 
+[Trait("Part", "long")]
 public sealed partial class ReplicationTests(TwoRegions regions) : IClassFixture<TwoRegions>
 {
     private readonly Region _small = regions.Small;
@@ -69,7 +70,6 @@ public sealed partial class ReplicationTests(TwoRegions regions) : IClassFixture
     }
 
     [Fact]
-    [Trait("Part", "long")]
     public async Task A_link_whose_key_may_not_read_sends_all_but_learns_nothing_of_the_targets_own_keys()
     {
         const string Rights = "--write blind* --delete blind* --administer blind*";

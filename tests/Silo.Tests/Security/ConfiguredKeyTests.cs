@@ -4,6 +4,7 @@ using OrleansKv.Services.Access;
 
 namespace OrleansKv.Silo.Security;
 
+[Trait("Part", "long")]
 public sealed class ConfiguredKeyTests : KeyedNodes
 {
     [Fact]

@@ -17,6 +17,7 @@ using OrleansKv.Topology.Membership;
 
 namespace OrleansKv.Silo.Seeds;
 
+[Trait("Part", "long")]
 public sealed class SeedClusteringTests : IAsyncLifetime
 {
     private readonly SeedNodes _nodes = new();
@@ -162,7 +163,6 @@ public sealed class SeedClusteringTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Part", "long")]
     public async Task Nodes_without_seeds_meet_in_their_directory_beside_those_of_an_earlier_release()
     {
         var file = Path.Combine(_nodes.Directory, "silos.json");

@@ -5,6 +5,7 @@ namespace OrleansKv.Simulation.Tests.Runs;
 
 /// <summary>The same seed is the same run, event by event.</summary>
 [Collection(nameof(WholeRuns))]
+[Trait("Part", "long")]
 public sealed class DeterminismTests(FixedSeeds fixedSeeds)
 {
     private const int FewSeeds = 3, ManySeeds = 10;
@@ -20,7 +21,6 @@ public sealed class DeterminismTests(FixedSeeds fixedSeeds)
 
     [Theory]
     [InlineData(FewSeeds)]
-    [Trait("Part", "long")]
     public async Task A_seed_gives_the_same_trace_again(int seeds)
     {
         // One job alone, where the first time there were as many as processors.

@@ -10,6 +10,7 @@ namespace OrleansKv.Simulation.Tests.Runs;
 
 /// <summary>Whole simulations: the same seeds each time, and some that nobody has seen before.</summary>
 [Collection(nameof(WholeRuns))]
+[Trait("Part", "long")]
 public sealed class SeedTests(FixedSeeds fixedSeeds, ITestOutputHelper output)
 {
     private const int FreshSeeds = 4;

@@ -6,6 +6,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Storage.Postgres;
 
 /// <summary>On a server of their own, with syncs, which they stop and kill.</summary>
+[Trait("Part", "long")]
 public sealed class PostgresServerCrashTests : IAsyncLifetime
 {
     private PostgresServer _server = null!;

@@ -9,6 +9,7 @@ namespace OrleansKv.Storage.Postgres;
 
 /// <summary>Random operations, lost connections, writes that the database refuses, restarts and take-overs, beside a model of what may be read.</summary>
 [Collection(PostgresCollection.Name)]
+[Trait("Part", "long")]
 public sealed class PostgresStoreHistoryTests(PostgresServer server)
 {
     private static readonly Arbitrary<int[]> Steps = Arb.From(Gen.Choose(0, int.MaxValue).ArrayOf(), ArbMap.Default.ArbFor<int[]>().Shrinker);
