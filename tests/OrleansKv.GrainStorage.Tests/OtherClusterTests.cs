@@ -9,6 +9,7 @@ using OrleansKv.Ring;
 namespace OrleansKv.GrainStorage;
 
 /// <summary>An application that is an Orleans cluster of its own, and reaches the store's through its gateways.</summary>
+[Trait("Part", "long")]
 public sealed class OtherClusterTests : IAsyncLifetime
 {
     private static readonly string[] Nodes = ["node-1", "node-2", "node-3"];

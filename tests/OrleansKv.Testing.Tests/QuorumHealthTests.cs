@@ -6,6 +6,7 @@ using OrleansKv.Topology.Ring;
 
 namespace OrleansKv.Testing;
 
+[Trait("Part", "long")]
 public sealed class QuorumHealthTests : IDisposable
 {
     private static readonly string[] Checks = ["ready", "writable", "majority"];

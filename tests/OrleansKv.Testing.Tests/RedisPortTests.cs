@@ -4,6 +4,7 @@ using StackExchange.Redis;
 
 namespace OrleansKv.Testing;
 
+[Trait("Part", "long")]
 public sealed class RedisPortTests
 {
     [Fact]

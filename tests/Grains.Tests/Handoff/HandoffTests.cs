@@ -16,6 +16,7 @@ namespace OrleansKv.Handoff;
 
 /// <summary>Five nodes that keep their stores over restarts; the first one is never killed, as requests come in there.</summary>
 [Collection(TimedClusters.Name)]
+[Trait("Part", "long")]
 public sealed class HandoffTests : IAsyncLifetime
 {
     private static readonly QuorumSize One = new(QuorumKind.One, 0);

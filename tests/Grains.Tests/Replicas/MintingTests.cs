@@ -12,6 +12,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Replicas;
 
 /// <summary>Writes by the coordinator of a node that is home of the key: its replica makes the version.</summary>
+[Trait("Part", "long")]
 public sealed class MintingTests : IAsyncLifetime
 {
     private readonly ConcurrentDictionary<string, FaultyNodeStore> _stores = new();
@@ -72,7 +73,6 @@ public sealed class MintingTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    [Trait("Part", "long")]
     public async Task A_last_write_is_acknowledged_by_the_others_when_its_maker_fails_or_the_deadline_comes(bool fails)
     {
         var (kv, _) = await StartAsync(3, ConflictPolicy.LastWriteWins);

@@ -5,6 +5,7 @@ using OrleansKv.Storage.Log;
 namespace OrleansKv.Ring;
 
 /// <summary>The ring grain on a running node.</summary>
+[Trait("Part", "long")]
 public sealed class RingGrainTests : IDisposable
 {
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("ring-");

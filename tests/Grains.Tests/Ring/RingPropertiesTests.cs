@@ -3,6 +3,7 @@ using OrleansKv.Topology.Ring;
 namespace OrleansKv.Ring;
 
 /// <summary>What holds for every ring, over random clusters of 3 to 200 nodes; a failure names the cluster and its seed.</summary>
+[Trait("Part", "long")]
 public sealed class RingPropertiesTests
 {
     private const int UsualReplicas = 3;

@@ -12,6 +12,7 @@ namespace OrleansKv.Client.Routing;
 
 /// <summary>Discovery among real nodes. <see cref="RoutedClusterTests"/> has the first replica, and a join.</summary>
 [Collection(ClientClusters.Name)]
+[Trait("Part", "long")]
 public sealed class DiscoveringClusterTests
 {
     private readonly ConcurrentQueue<Uri> _reached = new();

@@ -3,6 +3,7 @@ using OrleansKv.Client;
 namespace OrleansKv.GrainStorage.Tables;
 
 [Collection(TableCluster.Name)]
+[Trait("Part", "long")]
 public sealed class ReminderTests(TableCluster cluster) : IAsyncLifetime
 {
     private static readonly GrainId Ada = GrainId.Create("user", "ada");

@@ -4,6 +4,7 @@ using OrleansKv.Redis.Commands.Values;
 namespace OrleansKv.Redis.Pages;
 
 /// <summary>What commands read and write of a collection of 100,000 elements, without a cache.</summary>
+[Trait("Part", "long")]
 public sealed class PagedCostTests
 {
     private const int Count = 100_000;

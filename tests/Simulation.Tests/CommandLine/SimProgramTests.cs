@@ -7,6 +7,7 @@ using OrleansKv.Simulation.Tests.Reports;
 
 namespace OrleansKv.Simulation.Tests.CommandLine;
 
+[Trait("Part", "long")]
 public sealed class SimProgramTests
 {
     private static readonly string[] Small = ["--operations", "5", "--clients", "2"];
@@ -31,7 +32,6 @@ public sealed class SimProgramTests
     }
 
     [Fact]
-    [Trait("Part", "long")]
     public async Task Hashes_come_in_the_order_of_seeds_and_the_summary_out_of_the_way()
     {
         var (output, error) = await RunAsync("--seed", "1", "--runs", "4", "--jobs", "3", "--hashes");

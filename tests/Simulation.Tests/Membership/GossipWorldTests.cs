@@ -4,6 +4,7 @@ using OrleansKv.Simulation.Membership;
 namespace OrleansKv.Simulation.Tests.Membership;
 
 /// <summary>What the gossip about members promises, with the default settings; <c>kv sim membership</c> measures more of it.</summary>
+[Trait("Part", "long")]
 public sealed class GossipWorldTests
 {
     private static readonly GossipOptions Options = new();

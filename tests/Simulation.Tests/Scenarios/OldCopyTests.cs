@@ -14,6 +14,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Simulation.Tests.Scenarios;
 
 /// <summary>Nodes that start on a disk from before the others reaped. Even keys are deleted meanwhile, odd ones stay.</summary>
+[Trait("Part", "long")]
 public sealed class OldCopyTests
 {
     private const int Keys = 12;

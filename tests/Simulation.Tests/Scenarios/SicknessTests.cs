@@ -3,16 +3,15 @@ using OrleansKv.Simulation.Sickness;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;
 
+[Trait("Part", "long")]
 public sealed class SicknessTests
 {
     public static TheoryData<string> Names => [.. SicknessScenarios.All.Select(static scenario => scenario.Name)];
 
     [Fact]
-    [Trait("Part", "long")]
     public Task A_node_with_a_hung_disk_costs_no_more_than_a_dead_one() => AssertPassesAsync("hung-disk", seed: 1);
 
     [Fact]
-    [Trait("Part", "long")]
     public Task A_drained_node_costs_no_more_than_a_dead_one() => AssertPassesAsync("drained-node", seed: 1);
 
     [Fact]
